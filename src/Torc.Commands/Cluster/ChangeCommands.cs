@@ -112,8 +112,8 @@ internal static class ChangeCommands
 
     private static void OnChange(in SessionContext context)
     {
-        if (TryPlan(context, 1, out ChangeRequest change, out PlacementPlan plan))
-            WritePlan(context, plan, Ask(context, new OperatorRequest.Change(change)));
+        if (TryPlan(context, 1, out OperatorRequest.Change change, out PlacementPlan plan))
+            WritePlan(context, plan, Ask(context, change));
     }
 
     /// <summary>Returns the number of the request.</summary>
@@ -153,7 +153,8 @@ internal static class ChangeCommands
             context.Reply.Error(problem);
     }
 
-    private static bool TryPlan(in SessionContext context, int at, out ChangeRequest change, out PlacementPlan plan)
+    private static bool TryPlan(
+        in SessionContext context, int at, out OperatorRequest.Change change, out PlacementPlan plan)
     {
         change = null!;
         plan = null!;
@@ -164,8 +165,8 @@ internal static class ChangeCommands
             context.Reply.Error(problem);
             return false;
         }
-        change = request;
         plan = ScalingSteps.PlanOfOperator(map, request);
+        change = new OperatorRequest.Change(request) { Shown = (map, plan) };
         if (plan.Refusal is null)
             return true;
         context.Reply.Error($"ERR {plan.Refusal}");
@@ -208,12 +209,14 @@ internal static class ChangeCommands
     {
         ClusterMap first = plan.First!;
         NodeInfo[] nodes = [.. first.Nodes.Concat(map.Nodes).DistinctBy(node => node.Id).OrderBy(node => node.Id)];
+        var additions = plan.Moves.SelectMany(move => move.Added).CountBy(node => node).ToDictionary();
+        var drops = plan.Moves.SelectMany(move => move.Dropped).CountBy(node => node).ToDictionary();
         reply.ArrayHeader(nodes.Length);
         foreach (NodeInfo node in nodes)
         {
             int now = map.CountReplicasOn(node.Id);
-            int taken = plan.Moves.Count(move => move.Added.Contains(node.Id));
-            int dropped = plan.Moves.Count(move => move.Dropped.Contains(node.Id));
+            int taken = additions.GetValueOrDefault(node.Id);
+            int dropped = drops.GetValueOrDefault(node.Id);
             reply.ArrayHeader(6);
             reply.Integer(node.Id);
             reply.Bulk(node.PeerAddress);

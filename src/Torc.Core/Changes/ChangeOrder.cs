@@ -46,13 +46,14 @@ internal static class ChangeOrder
             PreferenceOrder.MakeFirst(members, best);
             firsts[best]++;
         }
+        var shifts = new FirstPlaceShifts(moving, firsts);
         int[] involved = [.. moving.SelectMany(members => members).Distinct()];
         foreach (int node in involved.OrderByDescending(Deficit))
         {
             Predicate<int> canGive = other => Deficit(other) + copies < Deficit(node);
             bool hasShifted = true;
             while (hasShifted && Array.Exists(involved, canGive))
-                hasShifted = PreferenceOrder.TryShift(moving, firsts, node, canGive, away: false);
+                hasShifted = shifts.TryShift(node, canGive, away: false);
         }
 
         // The first places that a node lacks, times the number of replicas.

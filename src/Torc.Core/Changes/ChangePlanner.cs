@@ -154,8 +154,11 @@ public static class ChangePlanner
         return sets;
     }
 
-    private static List<int>[] PresentSets(ClusterMapDraft draft) =>
-        [.. draft.Replicas.Select(replicas => replicas.Select(id => Array.FindIndex(draft.Nodes, node => node.Id == id)).ToList())];
+    private static List<int>[] PresentSets(ClusterMapDraft draft)
+    {
+        Dictionary<ushort, int> indices = draft.Nodes.Index().ToDictionary(node => node.Item.Id, node => node.Index);
+        return [.. draft.Replicas.Select(replicas => replicas.Select(id => indices[id]).ToList())];
+    }
 
     private static List<int>[] Substituted(ClusterMapDraft draft, List<int>[] present, ushort old)
     {

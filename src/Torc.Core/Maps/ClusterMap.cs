@@ -29,6 +29,7 @@ public sealed class ClusterMap
     private readonly ushort[] _dataCentres;
     private readonly uint _placesWithSiblings;
     private readonly uint _fencedPlaces;
+    private int[]? _replicaCounts; // in the order of Nodes, computed on first use
     private Tuple<ushort, ushort[]>? _lastPartitionsOf;
 
     /// <summary>Takes the parts of a draft that was checked.</summary>
@@ -203,12 +204,18 @@ public sealed class ClusterMap
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 
     /// <summary>Partitions of which the node is a replica.</summary>
-    public int CountReplicasOn(ushort node)
+    public int CountReplicasOn(ushort node) =>
+        PlaceOf(node) is >= 0 and int place ? (_replicaCounts ??= CountReplicas())[place] : 0;
+
+    private int[] CountReplicas()
     {
-        int held = 0;
+        var counts = new int[Nodes.Count];
         for (int partition = 0; partition < PartitionCount; partition++)
-            held += IsReplica(partition, node) ? 1 : 0;
-        return held;
+        {
+            foreach (ushort node in ReplicasOf(partition))
+                counts[PlaceOf(node)]++;
+        }
+        return counts;
     }
 
     /// <summary>The epoch at which this partition last changed: what requests for it carry.</summary>

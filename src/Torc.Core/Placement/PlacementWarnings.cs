@@ -55,7 +55,8 @@ internal static class PlacementWarnings
         int domains = nodes.Where(node => !node.IsGoing).Select(domainOf).Distinct().Count();
         if (domains == 1)
             return;
-        int shared = sets.Count(members => members.Select(index => domainOf(nodes[index])).Distinct().Count() < copies);
+        string[] names = [.. nodes.Select(domainOf)];
+        int shared = sets.Count(members => members.Select(index => names[index]).Distinct().Count() < copies);
         if (shared > 0)
             warnings.Add($"{shared} of {sets.Count} partitions have two or more replicas in the same {what}: "
                 + $"there are {copies} replicas and {domains} {what}s.");

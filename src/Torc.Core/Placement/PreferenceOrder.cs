@@ -37,12 +37,13 @@ internal static class PreferenceOrder
             MakeFirst(members, best);
             firsts[best]++;
         }
+        var shifts = new FirstPlaceShifts(partitions, firsts);
         for (int node = 0; node < nodes; node++)
         {
             while (firsts[node] > High(node))
-                Check.That(TryShift(partitions, firsts, node, other => firsts[other] < High(other), away: true));
+                Check.That(shifts.TryShift(node, other => firsts[other] < High(other), away: true));
             while (firsts[node] < Low(node))
-                Check.That(TryShift(partitions, firsts, node, other => firsts[other] > Low(other), away: false));
+                Check.That(shifts.TryShift(node, other => firsts[other] > Low(other), away: false));
         }
         ArrangeSeconds(partitions, nodes);
 
@@ -50,40 +51,6 @@ internal static class PreferenceOrder
         int High(int node) => (held[node] + copies - 1) / copies;
         int Closeness(int node, int[] members) =>
             shared is not null && firsts[node] * copies < held[node] ? shared.With(node, members) : 0;
-    }
-
-    /// <summary>Moves one first place between <paramref name="node"/> and the nearest node that may take or give one, along a chain of swaps.</summary>
-    public static bool TryShift(int[][] partitions, int[] firsts, int node, Predicate<int> ends, bool away)
-    {
-        var reachedBy = new Dictionary<int, (int From, int Partition)>();
-        var frontier = new Queue<int>([node]);
-        int end = -1;
-        while (end < 0)
-        {
-            if (!frontier.TryDequeue(out int at))
-                return false;
-            for (int partition = 0; partition < partitions.Length && end < 0; partition++)
-            {
-                int[] members = partitions[partition];
-                if (away ? members[0] != at : !members.Contains(at) || members[0] == at)
-                    continue;
-                foreach (int next in away ? members[1..] : members[..1])
-                {
-                    if (next == node || !reachedBy.TryAdd(next, (at, partition)))
-                        continue;
-                    frontier.Enqueue(next);
-                    if (ends(next))
-                        end = next;
-                    if (end >= 0)
-                        break;
-                }
-            }
-        }
-        firsts[end] += away ? 1 : -1;
-        firsts[node] += away ? -1 : 1;
-        for (int at = end; at != node; at = reachedBy[at].From)
-            MakeFirst(partitions[reachedBy[at].Partition], away ? at : reachedBy[at].From);
-        return true;
     }
 
     private static void ArrangeSeconds(int[][] partitions, int nodes)

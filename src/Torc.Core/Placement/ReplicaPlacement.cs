@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
@@ -60,8 +61,6 @@ internal sealed class ReplicaPlacement
 
     private void Fill(FailureDomain domain, int copies, int partition, IFillOrder order, List<int> members)
     {
-        if (copies == 0)
-            return;
         int left = _partitions - partition;
         domain.Left -= copies;
         if (domain.NodeIndex >= 0)
@@ -69,10 +68,19 @@ internal sealed class ReplicaPlacement
             members.Add(domain.NodeIndex);
             return;
         }
-        int extra = copies - domain.Children.Sum(child => child.Left / left);
-        HashSet<FailureDomain> lifted =
-            [.. order.Sort(domain.Children.Where(child => child.Left % left > 0), partition).Take(extra)];
-        foreach (FailureDomain child in domain.Children)
-            Fill(child, child.Left / left + (lifted.Contains(child) ? 1 : 0), partition, order, members);
+        List<FailureDomain> takers = new(copies); // once for each replica
+        foreach (FailureDomain child in CollectionsMarshal.AsSpan(domain.Children))
+        {
+            for (int rest = child.Left; rest >= left; rest -= left)
+                takers.Add(child);
+        }
+        takers.AddRange(order.Sort(domain, child => child.Left % left > 0, partition).Take(copies - takers.Count));
+        takers.Sort(static (one, other) => one.Order - other.Order);
+        for (int first = 0, end; first < takers.Count; first = end)
+        {
+            end = takers.LastIndexOf(takers[first]) + 1;
+            Fill(takers[first], end - first, partition, order, members);
+            order.OnFilled(domain, takers[first]);
+        }
     }
 }

@@ -39,7 +39,6 @@ internal sealed class ReplicaSpread
     public int Penalty(List<int> members, int without = -1, int with = -1)
     {
         Array.Clear(_perCentre);
-        Array.Clear(_perRack);
         foreach (int node in members)
             Count(node, node == without ? 0 : 1);
         if (with >= 0)
@@ -47,12 +46,17 @@ internal sealed class ReplicaSpread
         int penalty = 0;
         for (int centre = 0; centre < _perCentre.Length; centre++)
             penalty += CentreWeight * Math.Max(0, _perCentre[centre] - _centreCap);
-        for (int rack = 0; rack < _perRack.Length; rack++)
-        {
-            if (_perRack[rack] > 1)
-                penalty += Math.Max(0, _perRack[rack] - RackCap(_centreOfRack[rack]));
-        }
-        return penalty;
+        foreach (int node in members)
+            penalty += TakeExcess(_rackOf[node]);
+        return with >= 0 ? penalty + TakeExcess(_rackOf[with]) : penalty;
+    }
+
+    /// <summary>Returns the number of replicas above a rack's cap, and resets the rack's count.</summary>
+    private int TakeExcess(int rack)
+    {
+        int replicas = _perRack[rack];
+        _perRack[rack] = 0;
+        return replicas > 1 ? Math.Max(0, replicas - RackCap(_centreOfRack[rack])) : 0;
     }
 
     private void Count(int node, int by)

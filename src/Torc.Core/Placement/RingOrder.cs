@@ -17,6 +17,7 @@ internal sealed class RingOrder : IFillOrder
 {
     private readonly int[] _positions; // by node index
     private readonly int[] _deferred; // by node index: the replicas that the node takes at the end
+    private readonly Dictionary<FailureDomain, SortedList<int, FailureDomain>> _unfilled = []; // children by rank
 
     /// <param name="root">The failure domains, with their full shares left.</param>
     /// <param name="copies">The number of replicas of a partition.</param>
@@ -31,8 +32,21 @@ internal sealed class RingOrder : IFillOrder
         }
     }
 
-    public IEnumerable<FailureDomain> Sort(IEnumerable<FailureDomain> siblings, int partition) =>
-        siblings.OrderBy(RankOf);
+    public IEnumerable<FailureDomain> Sort(FailureDomain parent, Func<FailureDomain, bool> isEligible, int partition) =>
+        UnfilledOf(parent).Values.Where(isEligible);
+
+    public void OnFilled(FailureDomain parent, FailureDomain child)
+    {
+        SortedList<int, FailureDomain> siblings = UnfilledOf(parent);
+        if (child.Left > 0 && siblings.ContainsKey(RankOf(child)))
+            return; // no two siblings ever have the same rank, so the child's has not changed
+        siblings.RemoveAt(siblings.IndexOfValue(child));
+        if (child.Left > 0)
+            siblings.Add(RankOf(child), child);
+    }
+
+    private SortedList<int, FailureDomain> UnfilledOf(FailureDomain parent) => _unfilled.GetValueOrDefault(parent)
+        ?? (_unfilled[parent] = new(parent.Children.Where(child => child.Left > 0).ToDictionary(RankOf)));
 
     /// <summary>Spaces the nodes of each child evenly, so that neighbors are in different domains.</summary>
     private static IEnumerable<FailureDomain> Interleave(FailureDomain domain) => domain.NodeIndex >= 0
@@ -46,10 +60,8 @@ internal sealed class RingOrder : IFillOrder
     /// <summary>The position of the domain's next node. Deferred replicas come after a full turn of the ring.</summary>
     private int RankOf(FailureDomain domain)
     {
-        if (domain.Left == 0)
-            return int.MaxValue;
         if (domain.NodeIndex < 0)
-            return domain.Children.Min(RankOf);
+            return UnfilledOf(domain).GetKeyAtIndex(0);
         return _positions[domain.NodeIndex] + (domain.Left > _deferred[domain.NodeIndex] ? 0 : _positions.Length);
     }
 }

@@ -66,9 +66,16 @@ internal sealed class RingRebalance
         foreach ((int placed, int position) in positions.Index().Skip(1))
         {
             int[] neighbors = [.. positions.Take(placed).Where(other => _sharedInRing.Between(position, other) > 0)];
-            nodeAt[position] = unplaced.Where(node => Fits(node, position)).MaxBy(node => neighbors.Sum(other =>
-                Math.Min(_sharedInRing.Between(position, other), _sharedNow.Between(node, nodeAt[other]))));
+            nodeAt[position] = unplaced.Where(node => Fits(node, position)).MaxBy(Overlap);
             unplaced.Remove(nodeAt[position]);
+
+            int Overlap(int node)
+            {
+                int sum = 0;
+                foreach (int other in neighbors)
+                    sum += Math.Min(_sharedInRing.Between(position, other), _sharedNow.Between(nodeAt[other], node));
+                return sum;
+            }
         }
         return nodeAt;
     }

@@ -9,10 +9,11 @@ namespace Torc.Core.Placement;
 /// </summary>
 internal sealed class ScatteredOrder(int partitions) : IFillOrder
 {
-    public IEnumerable<FailureDomain> Sort(IEnumerable<FailureDomain> siblings, int partition) => siblings
-        .OrderByDescending(domain => domain.Left % (partitions - partition))
-        .ThenBy(domain => Scatter(partition, domain))
-        .ThenBy(domain => domain.Order);
+    public IEnumerable<FailureDomain> Sort(FailureDomain parent, Func<FailureDomain, bool> isEligible, int partition) =>
+        parent.Children.Where(isEligible)
+            .OrderByDescending(domain => domain.Left % (partitions - partition))
+            .ThenBy(domain => Scatter(partition, domain))
+            .ThenBy(domain => domain.Order);
 
     private static ulong Scatter(int partition, FailureDomain domain)
     {

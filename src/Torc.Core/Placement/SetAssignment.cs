@@ -19,14 +19,11 @@ internal sealed class SetAssignment
     private SetAssignment(int[][] current, int[][] sets)
     {
         _targets = [.. sets.GroupBy(set => string.Join(' ', set), (_, same) => new Target(same.First(), same.Count()))];
-        ILookup<int, Target> targetsOfNode = _targets
+        Dictionary<int, Target[]> targetsOfNode = _targets
             .SelectMany(target => target.Nodes, (target, node) => (Target: target, Node: node))
-            .ToLookup(member => member.Node, member => member.Target);
-        _edges = Array.ConvertAll(current, set => set
-            .SelectMany(node => targetsOfNode[node])
-            .CountBy(target => target)
-            .Select(common => (common.Key, common.Value + (common.Key.Nodes.SequenceEqual(set) ? 1 : 0)))
-            .ToArray());
+            .GroupBy(member => member.Node, member => member.Target)
+            .ToDictionary(targets => targets.Key, targets => targets.ToArray());
+        _edges = Array.ConvertAll(current, set => EdgesOf(set, targetsOfNode));
         _potentials = new int[current.Length];
         _isVisited = new bool[current.Length];
     }
@@ -36,6 +33,27 @@ internal sealed class SetAssignment
     /// <returns>The same sets, ordered by their partitions.</returns>
     public static int[][] Solve(int[][] current, int[][] sets) =>
         new SetAssignment(current, sets).Match(weightMax: sets[0].Length + 1);
+
+    private static (Target Target, int Weight)[] EdgesOf(int[] set, Dictionary<int, Target[]> targetsOfNode)
+    {
+        List<Target> reached = [];
+        foreach (int node in set)
+        {
+            foreach (Target target in targetsOfNode.GetValueOrDefault(node, []))
+            {
+                if (target.CommonNodes++ == 0)
+                    reached.Add(target);
+            }
+        }
+        var edges = new (Target, int)[reached.Count];
+        for (int index = 0; index < edges.Length; index++)
+        {
+            Target target = reached[index];
+            edges[index] = (target, target.CommonNodes + (target.Nodes.SequenceEqual(set) ? 1 : 0));
+            target.CommonNodes = 0;
+        }
+        return edges;
+    }
 
     private int[][] Match(int weightMax)
     {
@@ -110,6 +128,9 @@ internal sealed class SetAssignment
         public List<int> Partitions { get; } = [];
 
         public bool HasRoom => Partitions.Count < capacity;
+
+        /// <summary>A counter for <see cref="EdgesOf"/>, which is 0 between its calls.</summary>
+        public int CommonNodes { get; set; }
 
         public int Potential { get; set; }
 

@@ -159,7 +159,7 @@ public sealed class ChangeCoordinator
             return;
         switch (request.Operation)
         {
-            case OperatorRequest.Change change when ScalingSteps.PlanOfOperator(map, change.Request) is var plan:
+            case OperatorRequest.Change change when change.PlanFor(map) is var plan:
                 if (plan.Refusal is null)
                     Submit(request, plan.First!, now);
                 else

@@ -1,5 +1,6 @@
 using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Placement;
 using Torc.Core.Scaling;
 
 namespace Torc.Node.Cluster.Control;
@@ -20,8 +21,16 @@ public abstract record OperatorRequest
     /// </summary>
     public Func<ClusterMap, string?>? Authorize { get; init; }
 
-    /// <summary>A change, planned when its turn comes.</summary>
-    public sealed record Change(ChangeRequest Request) : OperatorRequest;
+    /// <summary>A change of the topology.</summary>
+    public sealed record Change(ChangeRequest Request) : OperatorRequest
+    {
+        /// <summary>The plan that the operator was shown, and the map on which it is based.</summary>
+        public (ClusterMap Map, PlacementPlan Plan)? Shown { get; init; }
+
+        /// <summary>Plans again only for another map, because the control plane does nothing else meanwhile.</summary>
+        internal PlacementPlan PlanFor(ClusterMap map) =>
+            Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOfOperator(map, Request);
+    }
 
     /// <summary>End the change under way early.</summary>
     public sealed record Cancel : OperatorRequest;

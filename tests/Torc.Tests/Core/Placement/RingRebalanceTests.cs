@@ -29,6 +29,23 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void The_work_of_planning_does_not_grow_with_nodes_times_partitions()
+    {
+        AllocatedBytes(nodes: 500).ShouldBeLessThan(2 * AllocatedBytes(nodes: 25));
+
+        static long AllocatedBytes(int nodes)
+        {
+            NodeInfo[] members = [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, rack: $"r{id}"))];
+            var draft = ClusterMapDraft.After(Planner.Create(members, 4_096, 3, [], out _));
+            Array.Fill(draft.Replicas, draft.Replicas[^1], 0, 100);
+            ClusterMap uneven = draft.ToMap();
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Rebalance(uneven).Moves.ShouldNotBeEmpty();
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    [Fact]
     public void An_upgraded_cluster_keeps_its_failure_domains_and_weights_and_is_rebalanced_only_once()
     {
         int moved = 0;

@@ -1,0 +1,60 @@
+namespace Torc.Core.Placement;
+
+/// <summary>Moves first places between nodes along chains of swaps within partitions. Nodes are indices.</summary>
+internal sealed class FirstPlaceShifts
+{
+    private readonly int[] _firsts;
+    private readonly List<int[]>[] _setsOf; // by node
+    private readonly (int From, int[]? Set)[] _reachedBy; // by node
+
+    /// <param name="partitions">The replicas of each partition, which are reordered in place.</param>
+    /// <param name="firsts">How often each node is first, which is updated in place.</param>
+    public FirstPlaceShifts(int[][] partitions, int[] firsts)
+    {
+        _firsts = firsts;
+        _setsOf = Array.ConvertAll(firsts, _ => new List<int[]>());
+        _reachedBy = new (int, int[]?)[firsts.Length];
+        foreach (int[] set in partitions)
+        {
+            foreach (int node in set)
+                _setsOf[node].Add(set);
+        }
+    }
+
+    /// <summary>Moves one first place between a node and the nearest node that may take or give one.</summary>
+    public bool TryShift(int node, Predicate<int> ends, bool away)
+    {
+        if (FindChain(node, ends, away) is not { } end)
+            return false;
+        _firsts[end] += away ? 1 : -1;
+        _firsts[node] += away ? -1 : 1;
+        for (int at = end; at != node; at = _reachedBy[at].From)
+            PreferenceOrder.MakeFirst(_reachedBy[at].Set, away ? at : _reachedBy[at].From);
+        return true;
+    }
+
+    /// <summary>Searches breadth first, and returns the last node of the chain.</summary>
+    private int? FindChain(int node, Predicate<int> ends, bool away)
+    {
+        Array.Clear(_reachedBy);
+        var frontier = new Queue<int>([node]);
+        while (frontier.TryDequeue(out int at))
+        {
+            foreach (int[] set in _setsOf[at])
+            {
+                if ((set[0] == at) != away)
+                    continue;
+                foreach (int next in away ? set.AsSpan(1) : set.AsSpan(0, 1))
+                {
+                    if (next == node || _reachedBy[next].Set is not null)
+                        continue;
+                    _reachedBy[next] = (at, set);
+                    if (ends(next))
+                        return next;
+                    frontier.Enqueue(next);
+                }
+            }
+        }
+        return null;
+    }
+}

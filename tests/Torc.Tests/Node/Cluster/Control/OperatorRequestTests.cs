@@ -1,0 +1,23 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+using Torc.Node.Cluster.Control;
+using Torc.Tests.Core.Placement;
+
+namespace Torc.Tests.Node.Cluster.Control;
+
+public sealed class OperatorRequestTests
+{
+    [Fact]
+    public void A_change_is_planned_again_only_if_the_map_has_changed()
+    {
+        ClusterMap map = Planner.Create(SampleCluster.Nodes(4), 16, 3, [], out _);
+        ClusterMap newer = ClusterMapDraft.After(map).ToMap();
+        var leave = new ChangeRequest.Leave([3]);
+        PlacementPlan plan = ChangePlanner.Plan(map, leave);
+        var change = new OperatorRequest.Change(leave) { Shown = (map, plan) };
+
+        change.PlanFor(map).ShouldBeSameAs(plan);
+        change.PlanFor(newer).First!.Epoch.ShouldBe(newer.Epoch + 1);
+    }
+}
