@@ -152,13 +152,14 @@ internal sealed class NodeHost : IDisposable
     private MemoryLimits MemoryLimits => new(_live.Now, ProcessLimits.MemoryBytes);
 
     /// <summary>Opens the logs, as many at once as memory allows. What that appends is durable on return.</summary>
-    internal void Recover()
+    /// <exception cref="OperationCanceledException">A change of the shard count was canceled.</exception>
+    internal void Recover(Func<bool> isCanceled)
     {
         if (_home.Directory is { } directory)
         {
             long bytes = MemoryLimits.Recovery(shards: 1, _home.Identity.SegmentBytes).BytesEach;
             StorageOptions options = StorageOptions(0) with { RecoveryBytesMax = bytes };
-            ShardCountChange.Run(directory, _settings, options, _parts.Node.PartitionCount, _log);
+            ShardCountChange.Run(directory, _settings, options, _parts.Node.PartitionCount, isCanceled, _log);
         }
         int count = _home.Identity.ShardCount;
         _parts.Node.SetShardCount(count);

@@ -22,11 +22,12 @@ internal static class ShardCountChange
 
     /// <summary>If the logs cannot be copied, the directory keeps its count, so that the node still starts.</summary>
     internal static void Run(
-        DataDirectory directory, SettingValues settings, StorageOptions options, int partitions, ILogger log)
+        DataDirectory directory, SettingValues settings, StorageOptions options, int partitions, Func<bool> isCanceled,
+        ILogger log)
     {
         int current = directory.Identity.ShardCount;
         int wanted = Wanted(settings, current, partitions);
-        var resharder = new Resharder(options, partitions, HostClock.Now) { OnStep = OnStep };
+        var resharder = new Resharder(options, partitions, HostClock.Now) { OnStep = OnStep, IsCanceled = isCanceled };
         try
         {
             directory.ChangeShardCount(wanted, resharder.Run);

@@ -4,7 +4,7 @@ namespace Torc.Storage.Disk;
 /// Lets a store recover a log without changing it. The disk appears to be full, so the store starts no segment, and
 /// the files that recovery would truncate, rename or delete stay as they are.
 /// </summary>
-public sealed class ReadOnlyDisk(IDisk disk) : IDisk
+public sealed class ReadOnlyDisk(IDisk disk, Action beforeRead) : IDisk
 {
     private readonly Dictionary<string, string> _realNames = [];
 
@@ -15,7 +15,7 @@ public sealed class ReadOnlyDisk(IDisk disk) : IDisk
     public IDiskFile Open(string name)
     {
         IDiskFile file = disk.Open(_realNames.GetValueOrDefault(name, name));
-        return new FilePrefix(file, file.Length);
+        return new FilePrefix(file, file.Length, beforeRead);
     }
 
     public DiskOutcome Create(string name, long length, out IDiskFile? file)

@@ -36,6 +36,26 @@ public sealed class ShardCountTests(ITestOutputHelper output)
     }
 
     [SystemFact]
+    public void SIGTERM_cancels_the_change_and_the_next_start_repeats_it()
+    {
+        var keys = new KnownKeys("key", 20_000, 8_000);
+        using TorcCluster cluster = TorcCluster.Start(1, "--durability=os", "--shards=1");
+        TorcNode node = cluster[0];
+        keys.Write(node);
+        node.StopCleanly();
+
+        node.SetOption("shards", 2);
+        node.Start();
+        node.Until("the change to begin", () => node.Process.Errors.Contains("checking shard 0"));
+        node.StopCleanly();
+
+        Directory.GetDirectories(node.Directory, "shard-*").ShouldHaveSingleItem().ShouldEndWith("shard-00");
+        node.Restart();
+        ShardsOf(node).ShouldBe("2");
+        keys.Check(node);
+    }
+
+    [SystemFact]
     public void A_node_keeps_its_shards_if_it_would_have_to_delete_a_foreign_file()
     {
         using TorcCluster cluster = TorcCluster.Start(1, BackupClient.Quick);

@@ -19,6 +19,9 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     /// <summary>Receives a description of each step before it begins. No log is open at that time.</summary>
     public Action<string>? OnStep { get; init; }
 
+    /// <summary>Polled before each read of a log. True causes an <see cref="OperationCanceledException"/>.</summary>
+    public Func<bool>? IsCanceled { get; init; }
+
     /// <summary>
     /// Fills the targets, which must be empty and on one file system, and makes them durable. Throws
     /// <see cref="CopyRefusedException"/> if they would not be a complete copy.
@@ -108,7 +111,14 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     {
         OnStep?.Invoke($"{step} shard {shard}");
         StorageOptions reading = options with { ShardIndex = shard };
-        outcome = ShardStore.Open(new ReadOnlyDisk(disks[shard]), reading, now, out ShardStore? store, out report);
+        var disk = new ReadOnlyDisk(disks[shard], beforeRead: ThrowIfCanceled);
+        outcome = ShardStore.Open(disk, reading, now, out ShardStore? store, out report);
         return store;
+    }
+
+    private void ThrowIfCanceled()
+    {
+        if (IsCanceled?.Invoke() == true)
+            throw new OperationCanceledException();
     }
 }

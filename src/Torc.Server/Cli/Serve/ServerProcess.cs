@@ -146,14 +146,19 @@ internal static class ServerProcess
         WarnOfSecret(settings, log);
         try
         {
-            await Task.Run(host.Recover);
+            await Task.Run(() => host.Recover(() => stop.Requested.IsCompleted));
+        }
+        catch (OperationCanceledException) when (stop.Requested.IsCompleted)
+        {
+            log.Stopping(await stop.Requested);
+            await StopListening(web);
+            log.Stopped();
+            return;
         }
         catch (Exception error) when (((error as AggregateException)?.InnerExceptions[0] ?? error)
             is (DataDirectoryException or DiskFailedException) and var cause)
         {
-            // Who asks by HTTP meanwhile is answered before what answers goes away.
-            using var patience = new CancellationTokenSource(FinishPatience);
-            await web.StopAsync(patience.Token);
+            await StopListening(web);
             throw cause;
         }
         foreach (string warning in report.Exposure.Warnings())
@@ -174,6 +179,13 @@ internal static class ServerProcess
             await backups.Stop();
         await host.StopCleanly();
         log.Stopped();
+    }
+
+    /// <summary>Lets the HTTP requests in progress finish before the node is disposed.</summary>
+    private static async Task StopListening(WebApplication web)
+    {
+        using var patience = new CancellationTokenSource(FinishPatience);
+        await web.StopAsync(patience.Token);
     }
 
     private static void Configure(ILoggingBuilder logging, LineLoggerProvider provider)

@@ -38,7 +38,7 @@ internal sealed class ShardSwitch(ILogFolders folders, Action<Identity> save)
         {
             copy(Open(identity.ShardCount, FolderOf), Open(count, NewFolderOf));
         }
-        catch (CopyRefusedException)
+        catch (Exception error) when (error is CopyRefusedException or OperationCanceledException)
         {
             DeleteNewFolders();
             throw;

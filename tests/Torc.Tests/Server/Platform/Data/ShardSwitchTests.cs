@@ -70,6 +70,22 @@ public sealed class ShardSwitchTests
         ShouldBeComplete(directory, 2);
     }
 
+    [Fact]
+    public void A_stop_at_any_read_leaves_only_the_old_shards()
+    {
+        int reads = 0;
+        Create(2).Start(3, () => ++reads < 0);
+        reads.ShouldBeGreaterThan(10);
+
+        for (int stopAt = 0; stopAt < reads; stopAt++)
+        {
+            CrashableFolders directory = Create(2);
+            int left = stopAt;
+            Should.Throw<OperationCanceledException>(() => directory.Start(3, () => left-- <= 0));
+            ShouldBeComplete(directory, 2);
+        }
+    }
+
     private static Name NameOf(int key) => new(0, (ushort)(key % Partitions), $"key{key}");
 
     private static Row RowOf(int key) => new(RecordFlags.None, 1, $"{key}".PadRight(400, 'v'));
@@ -119,10 +135,11 @@ public sealed class ShardSwitchTests
         public IEnumerable<string> Names => root.List().Select(static file => file.Name)
             .Except([IdentityFile.FileName, IdentityFile.TemporaryName]);
 
-        public void Start(int count)
+        public void Start(int count, Func<bool>? isCanceled = null)
         {
             root.BeforeMutation = _ => BeforeMutation?.Invoke();
-            new ShardSwitch(this, Save).Run(Identity, count, new Resharder(Options, Partitions, default).Run);
+            var resharder = new Resharder(Options, Partitions, default) { IsCanceled = isCanceled };
+            new ShardSwitch(this, Save).Run(Identity, count, resharder.Run);
         }
 
         public void Save(Identity identity) =>
