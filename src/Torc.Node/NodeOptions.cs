@@ -204,7 +204,7 @@ public sealed record NodeOptions
     /// <summary>Partitions that one node takes over at a time while the cluster changes.</summary>
     public int MovesPerNodeMax { get; init; } = 4;
 
-    /// <summary>In a full mesh with more peers, they take turns at heartbeats, and silences may last longer.</summary>
+    /// <summary>With more peers, temporary links take turns at heartbeats, as do all links of a full mesh.</summary>
     public int HeartbeatPeersMax { get; init; } = 16;
 
     /// <summary>A cluster with more nodes opens its links on demand. It must be the same on all nodes.</summary>

@@ -40,13 +40,27 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     /// <summary>Anything at all arrived from a peer.</summary>
     public void Heard(ushort node, Instant now) => PeerOf(node).HeardMicros = now.MonotonicMicros;
 
-    /// <summary>A heartbeat arrived, which peers send at regular times.</summary>
-    public void HeardHeartbeat(ushort node, Instant now)
+    /// <summary>
+    /// No message was expected from the peer until now, so its silence so far does not count. Its clock no longer
+    /// counts either, because the measurements would go stale.
+    /// </summary>
+    public void Excuse(ushort node, Instant now)
     {
         Peer peer = PeerOf(node);
-        if (peer.IsLinked && peer.HeartbeatMicros > 0)
+        peer.ExcusedMicros = now.MonotonicMicros;
+        peer.Epochs.Clear();
+    }
+
+    /// <summary>The peer's whole silence counts again.</summary>
+    public void RevokeExcuse(ushort node) => Find(node)?.ExcusedMicros = 0;
+
+    /// <summary>A heartbeat arrived. Only the intervals between regular ones show how steady the peer is.</summary>
+    public void HeardHeartbeat(ushort node, Instant now, bool isRegular = true)
+    {
+        Peer peer = PeerOf(node);
+        if (isRegular && peer.IsLinked && peer.HeartbeatMicros > 0)
             peer.Intervals.Add(Math.Min((now.MonotonicMicros - peer.HeartbeatMicros) / Instant.MicrosPerMs, tunables.DownAfterMs * Stretch));
-        peer.HeartbeatMicros = now.MonotonicMicros;
+        peer.HeartbeatMicros = isRegular ? now.MonotonicMicros : 0;
         peer.SilenceMsMax = SilenceMsMax(peer);
     }
 
@@ -59,8 +73,8 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         if (node == self)
             return true;
         Peer? peer = Find(node);
-        return peer is { IsLinked: true }
-            && now.MonotonicMicros - peer.HeardMicros < peer.SilenceMsMax * Instant.MicrosPerMs;
+        return peer is { IsLinked: true } && now.MonotonicMicros - Math.Max(peer.HeardMicros, peer.ExcusedMicros)
+            < peer.SilenceMsMax * Instant.MicrosPerMs;
     }
 
     /// <summary>A peer told its wall clock in an answer to a message.</summary>
@@ -150,6 +164,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         public readonly Queue<long> Epochs = new();
         public bool IsLinked;
         public long HeardMicros;
+        public long ExcusedMicros;
         public long HeartbeatMicros;
         public long SilenceMsMax;
         public long EpochMs;

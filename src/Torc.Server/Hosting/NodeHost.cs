@@ -443,7 +443,8 @@ internal sealed class NodeHost : IDisposable
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Look();
         Housekeeping?.Invoke();
-        _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);
+        ControlPlane control = _parts.Node.Control;
+        _parts.Links.EndSilent(now, SilenceFactor * control.LinkSilenceMs, control.ExcusedMicrosOf);
         LogRoom(Totals());
         _home.Encryption.Tell(_log);
         LogFixedSettings();

@@ -76,6 +76,8 @@ internal sealed class LoopNode
 
     public TorcNode Node { get; }
 
+    public int HeartbeatsReceived { get; private set; }
+
     /// <summary>Sees the frames that this node sends, and decides what its shards receive.</summary>
     public FrameTampering? Interceptor { get; set; }
 
@@ -311,6 +313,7 @@ internal sealed class LoopNode
 
     private void Receive(ushort from, in PeerMessage message)
     {
+        HeartbeatsReceived += message.Kind == PeerMessageKind.Heartbeat ? 1 : 0;
         TimesAsked += message.Kind == PeerMessageKind.Read ? 1 : 0;
         if (message.Partition == PeerFrame.ControlPartition)
         {

@@ -28,6 +28,7 @@ internal sealed class Announcements(Topics topics)
 
     private readonly SortedDictionary<ushort, Listener> _listeners = [];
     private readonly List<ushort> _uninformed = []; // listeners that were told nothing yet
+    private readonly Dictionary<ushort, int> _linkNumbers = []; // see ClosingLinks
     private readonly List<Topic> _changed = [];
     private int _announcedTopics;
 
@@ -51,6 +52,7 @@ internal sealed class Announcements(Topics topics)
         if (GuestLinks.IsGuest(node))
             return;
         _listeners[node] = default;
+        _linkNumbers[node] = _linkNumbers.GetValueOrDefault(node) + 1;
         _uninformed.Add(node);
     }
 
@@ -69,14 +71,15 @@ internal sealed class Announcements(Topics topics)
             _listeners[node] = listener with { Heard = number };
     }
 
-    /// <summary>Every peer that is up and not stalled has acknowledged the announcement.</summary>
-    public bool IsAcknowledged(ulong number, ClusterView view)
+    /// <summary>Every peer that is up and not stalled has acknowledged the announcement on a lasting link.</summary>
+    public bool IsAcknowledged(ulong number, ClusterView view, ClosingLinks closing)
     {
         if (!IsSupported(view))
             return true;
         foreach ((ushort node, Listener listener) in _listeners)
         {
-            if (listener.Heard < number && view.IsUp(node) && !view.IsStalled(node))
+            bool mayForget = view.UsesLinksOnDemand && closing.Contains(node, _linkNumbers[node]);
+            if ((listener.Heard < number || mayForget) && view.IsUp(node) && !view.IsStalled(node))
                 return false;
         }
         foreach (PeerState peer in view.UsesLinksOnDemand ? view.Peers : [])

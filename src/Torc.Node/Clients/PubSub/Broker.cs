@@ -102,7 +102,8 @@ public sealed class Broker
         foreach (Entry entry in _newEntries)
             _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
         _newEntries.Clear();
-        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _hasTooManyEarly || _announcements.IsAcknowledged(first.Number, _node.View)))
+        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _hasTooManyEarly
+            || _announcements.IsAcknowledged(first.Number, _node.View, _node.Control.ClosingLinks)))
             Confirm(_entries.Dequeue());
         _hasTooManyEarly = false;
         _topics.Receivers.EndTurn(_topics.Of(TopicKind.Pattern));

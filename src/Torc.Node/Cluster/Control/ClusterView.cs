@@ -18,6 +18,9 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>Only the voters report this peer, so its latency is unknown and a request waits for a link.</summary>
     public bool IsRelayed { get; init; }
 
+    /// <summary>The peer is relayed, and is in this node's data center.</summary>
+    public bool IsPresumedNear { get; init; }
+
     /// <summary>It said that its disk is slow beside those of others: it is asked for what others cannot do.</summary>
     public bool HasSlowDisk { get; init; }
 
@@ -34,7 +37,13 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     public int ReportedOutages { get; init; }
 
     /// <summary>Classes of nearness, the lowest to be asked first: coarse, because small differences say nothing.</summary>
-    public int Distance => Reluctance > 0 ? int.MaxValue - ReluctanceMax + Reluctance : BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1);
+    /// <remarks>Opening a link costs more than asking a near peer, but less than always asking a distant one.</remarks>
+    public int Distance => this switch
+    {
+        { Reluctance: > 0 } => int.MaxValue - ReluctanceMax + Reluctance,
+        { IsRelayed: true } => IsPresumedNear ? 1 : int.MaxValue - ReluctanceMax,
+        _ => 2 * BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1),
+    };
 
     /// <summary>0 for one that is asked as any other, otherwise the higher the later it is asked.</summary>
     public int Reluctance => Responsiveness switch

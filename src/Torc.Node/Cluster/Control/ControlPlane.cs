@@ -49,6 +49,7 @@ public sealed class ControlPlane
     private readonly PartialMesh _mesh;
     private readonly MapTransfers _mapTransfers = new();
     private bool _asksForMaps; // a peer's greeting has left out its map
+    private int _roundsPerTurn = 1; // of the links that take turns at heartbeats
     private long _sharesMapFromMicros;
     private FormationOutcome _made;
     private ClusterMap? _mapInUse;
@@ -64,7 +65,8 @@ public sealed class ControlPlane
         _targets = new LinkTargets(settings, of => _reports!.AddressOf(of));
         _reports = new PeerReports(
             node, settings.LevelMax, of => _mesh!.IsEnabled ? View!.IsAlive(of) : _gossip!.IsLive(of));
-        _mesh = new PartialMesh(node, _reports, _linked, (peer, now) => _health!.IsUp(peer, now));
+        ClosingLinks = new ClosingLinks(() => node.Broker.HasAnnouncedTopics);
+        _mesh = new PartialMesh(node, _reports, _linked, ClosingLinks, (peer, now) => _health!.IsUp(peer, now));
         SettingsDigest = settings.Digest();
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
         _joiner = new Joiner(node.PartitionCount);
@@ -85,6 +87,8 @@ public sealed class ControlPlane
     public SelfHealing Healing { get; }
 
     internal StallDetector Stalls { get; }
+
+    internal ClosingLinks ClosingLinks { get; }
 
     /// <summary>Equal on all nodes that were told the same first nodes and settings; checked when a link opens.</summary>
     public ulong SettingsDigest { get; }
@@ -213,6 +217,9 @@ public sealed class ControlPlane
     /// <summary>The queue that the shards' frames for a peer pass through, if there is one. Thread-safe.</summary>
     public LinkQueue? QueueOf(ushort node) => _mesh.Links.QueueOf(node);
 
+    /// <summary>The time up to which silence on the link to a peer was expected, or 0. Thread-safe.</summary>
+    public long ExcusedMicrosOf(ushort node) => _mesh.ExcusedMicrosOf(node);
+
     /// <summary>Frames have begun to wait in a peer's <see cref="LinkQueue"/>.</summary>
     public void OnLinkNeeded(ushort node, Instant now, Outbox outbox)
     {
@@ -271,20 +278,21 @@ public sealed class ControlPlane
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
             _heartbeats.AssessDisk(now, wasPaused, outbox);
+            int rounds = wasPaused ? 1 : _roundsPerTurn;
             foreach (ushort node in _linked)
             {
-                if (wasPaused || _heartbeats.IsTurnOf(node, _health.Stretch))
+                if (!_mesh.IsEnabled && _heartbeats.IsTurnOf(node, rounds))
                     SendPeriodic(node, now, outbox);
                 if (_membership == MembershipState.Forming || node == _register.VoterBehind)
                     SendGreeting(node, outbox);
             }
             if (_mesh.IsEnabled)
-                _mesh.OnHeartbeatRound(_mapInUse!, now, outbox);
+                _mesh.SendHeartbeats(_heartbeats, _health, rounds, now, outbox);
         }
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
         if (_mesh.IsEnabled)
-            _mesh.Tick(View, now, outbox);
+            _mesh.Tick(View, _health, now, outbox);
         else
             _gossip.Tick(now, FramesIn(outbox));
         _register.Tick(now);
@@ -344,11 +352,13 @@ public sealed class ControlPlane
             _mapTransfers.OnEpochHeard(from, epoch, now, outbox);
     }
 
+    private bool HasRegularHeartbeats(ushort peer) => _roundsPerTurn == 1 || !_mesh.Links.IsTemporary(peer);
+
     private bool TryHeartbeat(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
         if (!HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat))
             return false;
-        _health.HeardHeartbeat(from, now);
+        _health.HeardHeartbeat(from, now, HasRegularHeartbeats(from));
         _gossip.Heard(from, now);
         _heartbeats.Take(from, heartbeat, outbox);
         _heartbeats.Echo(from, heartbeat, now, outbox);
@@ -368,7 +378,9 @@ public sealed class ControlPlane
             return false;
         _health.ObserveLatency(from, roundTrip);
         Stalls.OnRoundTrip(from, roundTrip, now);
-        _health.ObserveClock(from, echo.WallMs, roundTrip, now);
+        _mesh.Links.OnEcho(from, echo.SentMicros);
+        if (HasRegularHeartbeats(from))
+            _health.ObserveClock(from, echo.WallMs, roundTrip, now);
         return true;
     }
 
@@ -428,12 +440,10 @@ public sealed class ControlPlane
         _lingeringLinks.Use(map, _linked, now);
         _mapTransfers.Use(map, _self.Id);
         _mesh.Links.Use(map, _self.Id, _linked, now, outbox);
+        _roundsPerTurn = Math.Max(1, (map.Nodes.Count - 2 + _options.HeartbeatPeersMax) / _options.HeartbeatPeersMax);
+        _health.Stretch = _mesh.IsEnabled ? 1 : _roundsPerTurn;
         if (_mesh.IsEnabled)
-        {
-            _health.Stretch = 1;
             return;
-        }
-        _health.Stretch = Math.Max(1, (map.Nodes.Count - 1 + _options.HeartbeatPeersMax - 1) / _options.HeartbeatPeersMax);
         _gossip.UseMap(map, now);
         foreach (ushort node in _linked)
             _gossip.Heard(node, now);

@@ -14,6 +14,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     private readonly SlowDisks _slowDisks = new();
     private readonly HashSet<ushort> _knowOfStop = []; // over the present link
     private readonly Dictionary<ushort, int> _outages = [];
+    private readonly Dictionary<ushort, ulong> _sentStatuses = []; // digests
     private long _stopsSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
     private int _round;
@@ -40,12 +41,22 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     /// This node has sent the peer no writes while it considered it down. The peer may not have noticed anything, so
     /// the next heartbeat tells it (<see cref="PeerState.ReportedOutages"/>).
     /// </summary>
-    public void OnOutageEnded(ushort peer) => _outages[peer] = _outages.GetValueOrDefault(peer) + 1;
+    public void OnOutageEnded(ushort peer)
+    {
+        _outages[peer] = _outages.GetValueOrDefault(peer) + 1;
+        _sentStatuses.Remove(peer);
+    }
+
+    /// <summary>A digest of the parts of this node's status that decide where its peers send requests.</summary>
+    public ulong StatusDigest() => DigestOf(Status());
+
+    public bool HasSent(ushort to, ulong statusDigest) => _sentStatuses.GetValueOrDefault(to) == statusDigest;
 
     public void LinkDown(ushort from)
     {
         _slowDisks.Forget(from);
         _knowOfStop.Remove(from);
+        _sentStatuses.Remove(from);
         node.Scaling?.OnLinkDown(from);
     }
 
@@ -64,8 +75,8 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         return true;
     }
 
-    /// <summary>In a large full mesh, a peer gets a heartbeat once in <paramref name="stretch"/> rounds.</summary>
-    public bool IsTurnOf(ushort peer, int stretch) => (peer + _round) % stretch == 0;
+    /// <summary>In a large cluster, a peer has its turn once in <paramref name="stretch"/> rounds.</summary>
+    public bool IsTurnOf(int peer, int stretch) => (peer + _round) % stretch == 0;
 
     public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)
     {
@@ -108,23 +119,31 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     private void Write(ushort to, PeerMessageKind kind, long sentMicros, Instant now, Outbox outbox)
     {
+        HeartbeatMessage message =
+            Status() with { SentMicros = sentMicros, WallMs = now.WallMs, Outages = _outages.GetValueOrDefault(to) };
+        message.Write(outbox.Immediate(to), kind);
+        _sentStatuses[to] = DigestOf(message);
+    }
+
+    private static ulong DigestOf(in HeartbeatMessage status) => StableHash.Combine(
+        StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.IncompleteBits)), (ulong)status.StatusFlags);
+
+    private HeartbeatMessage Status()
+    {
         // The epoch is read before the flags: flags may be of a later map than is told, never of an earlier one.
         ulong epoch = node.MapEpochInShards;
-        new HeartbeatMessage
+        return new HeartbeatMessage
         {
-            SentMicros = sentMicros,
-            WallMs = now.WallMs,
             MapEpoch = epoch,
             SyncMicros = node.SyncMicros,
             HasSlowDisk = _slowDisks.IsOwnSlow,
             HasHints = node.HasHints,
             HasFullDisk = node.HasFullDisk,
             IsStopping = IsSelfStopping,
-            Outages = _outages.GetValueOrDefault(to),
             Level = levelMax,
             Log = Positions.Own,
             IncompleteBits = reports.OwnIncompleteBits(),
             BehindBits = reports.OwnBehindBits(),
-        }.Write(outbox.Immediate(to), kind);
+        };
     }
 }

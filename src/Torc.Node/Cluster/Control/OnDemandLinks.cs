@@ -10,6 +10,8 @@
 //                  LinkIdle ->     if it is idle too, queues new frames from now on
 //   queues too     <- LinkClosing
 //                  LinkClosing ->  has now received everything, and closes the link
+//
+// A heartbeat follows each LinkIdle. If its echo arrives without a LinkClosing before it, the peer has declined.
 
 using System.Collections.Immutable;
 using Torc.Core.Maps;
@@ -18,7 +20,7 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Cluster.Control;
 
-internal sealed class OnDemandLinks(NodeOptions options)
+internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
 {
     /// <summary>Spreads out the handshakes of a node that needs links to all members.</summary>
     private const int OpensPerTickMax = 32;
@@ -56,6 +58,9 @@ internal sealed class OnDemandLinks(NodeOptions options)
 
     /// <summary>Whether there is no link to the node, although nothing has failed.</summary>
     public bool CanOpen(ushort node) => Find(node) is { State: LinkState.Closed or LinkState.Opening };
+
+    /// <summary>Whether this node keeps a link to the member only while one of them needs it.</summary>
+    public bool IsTemporary(ushort node) => Find(node) is { IsPermanent: false };
 
     public void Use(ClusterMap map, ushort self, IReadOnlySet<ushort> linked, Instant now, Outbox outbox)
     {
@@ -95,6 +100,7 @@ internal sealed class OnDemandLinks(NodeOptions options)
 
     public void OnLinkUp(ushort node, Instant now, Outbox outbox)
     {
+        closing.OnLinkUp(node);
         if (Find(node) is { } peer)
             Enter(peer, LinkState.Open, now, outbox);
     }
@@ -136,7 +142,7 @@ internal sealed class OnDemandLinks(NodeOptions options)
         }
         foreach (Peer peer in _active)
         {
-            if (needsAll && peer.State == LinkState.Open)
+            if (peer.State == LinkState.Open && (peer.Queue.TakeUsed() || peer.IsPermanent || needsAll))
                 peer.SinceMicros = now.MonotonicMicros;
             if (peer.State is LinkState.Open or LinkState.Failed
                 || now.MonotonicMicros - peer.SinceMicros < options.LinkTimeoutMicros)
@@ -155,16 +161,24 @@ internal sealed class OnDemandLinks(NodeOptions options)
             nodes.Add(peer.Node);
     }
 
-    /// <summary>Call this once per heartbeat, for each peer that would still count as up without its link.</summary>
+    /// <summary>Call this before each heartbeat to a peer that would still count as up without its link.</summary>
     public void OfferToClose(ushort node, Instant now, Outbox outbox)
     {
-        if (Find(node) is { } peer && IsIdle(peer, now) && node < _self)
-            Send(node, PeerMessageKind.LinkIdle, outbox);
+        if (Find(node) is not { } peer || node > _self || !IsIdle(peer, now) || !closing.TryMark(node))
+            return;
+        peer.OfferedMicros = now.MonotonicMicros;
+        Send(node, PeerMessageKind.LinkIdle, outbox);
+    }
+
+    public void OnEcho(ushort from, long sentMicros)
+    {
+        if (Find(from) is { State: LinkState.Open } peer && sentMicros >= peer.OfferedMicros)
+            closing.Unmark(from);
     }
 
     public void OnIdle(ushort from, Instant now, Outbox outbox)
     {
-        if (Find(from) is not { } peer || from < _self || !IsIdle(peer, now))
+        if (Find(from) is not { } peer || from < _self || !IsIdle(peer, now) || !closing.TryMark(from))
             return;
         Enter(peer, LinkState.Closing, now, outbox);
         Send(from, PeerMessageKind.LinkClosing, outbox);
@@ -284,6 +298,7 @@ internal sealed class OnDemandLinks(NodeOptions options)
         public LinkState State;
         public long SinceMicros; // when the state began, or when an open link was last needed
         public long DialMicros;
+        public long OfferedMicros; // when the last LinkIdle was sent
         public bool IsPermanent;
         public bool IsDialed;
     }

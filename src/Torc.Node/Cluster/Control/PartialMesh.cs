@@ -1,24 +1,33 @@
 // Membership in a cluster that is too large for a link between every two nodes. It takes the place of Gossip.
 //
-// Every open link carries a heartbeat in each interval, and the voters have links to all members. They pass on what
-// they hear, so every node learns of a failure one hop after the voters do, whatever the size of the cluster. Gossip
-// needs more rounds as the cluster grows, and its random partners would keep opening links.
+// The voters exchange heartbeats with all members. They pass on what they hear, so every node learns of a failure one
+// hop after the voters do, whatever the size of the cluster. Gossip needs more rounds as the cluster grows, and its
+// random partners would keep opening links.
+//
+// A node can have temporary links to all members, so those links take turns at heartbeats. Between its turns, a peer's
+// silence is excused as long as the voters report the peer and nothing here waits for its answer.
 
+using System.Collections.Concurrent;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
+using Torc.Core.Scaling;
+using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Cluster.Control;
 
 internal sealed class PartialMesh(
-    TorcNode node, PeerReports reports, IReadOnlySet<ushort> linked, Func<ushort, Instant, bool> isReachable)
+    TorcNode node, PeerReports reports, IReadOnlySet<ushort> linked, ClosingLinks closing,
+    Func<ushort, Instant, bool> isReachable)
 {
     private readonly RelayedStatuses _statuses = new(node, isReachable);
     private readonly Witnesses _witnesses = new(node.Options);
     private readonly List<ushort> _active = [];
+    private readonly ConcurrentDictionary<ushort, long> _excusedMicros = new();
     private readonly StatusRelay _relay =
         new(node, (peer, now) => isReachable(peer, now) && reports.ReportedMapEpochOf(peer) > 0);
 
-    public OnDemandLinks Links { get; } = new(node.Options);
+    public OnDemandLinks Links { get; } = new(node.Options, closing);
 
     public bool IsEnabled => Links.IsEnabled;
 
@@ -42,22 +51,42 @@ internal sealed class PartialMesh(
             _witnesses.OnUnreportedHeartbeat(from);
     }
 
-    public void OnHeartbeatRound(ClusterMap map, Instant now, Outbox outbox)
+    /// <summary>Sends the heartbeats of one round. Temporary links have their turn once in so many rounds.</summary>
+    public void SendHeartbeats(Heartbeats heartbeats, PeerHealth health, int rounds, Instant now, Outbox outbox)
     {
-        _witnesses.Send(map.Voters.Where(linked.Contains), outbox);
-        foreach (ushort peer in linked)
+        ClusterView view = node.View;
+        _witnesses.Send(view.Map!.Voters.Where(linked.Contains), outbox);
+        // Load reports travel with heartbeats, and client-side caches must be invalidated soon after any link fails.
+        ushort controller = ScalingState.Of(view.Map).Controller;
+        bool takesTurns = _statuses.HasMajority && controller != view.Self && node.Broker.Tracked.Clients == 0;
+        ulong status = heartbeats.StatusDigest();
+        foreach (ushort peer in linked.Where(static peer => !GuestLinks.IsGuest(peer)))
         {
+            // The offset keeps all members from choosing the same peer in the same round.
+            bool isDue = !takesTurns || peer == controller || heartbeats.IsTurnOf(peer + view.Self, rounds);
+            if (!isDue && heartbeats.HasSent(peer, status) && MayExcuse(peer, now))
+            {
+                health.Excuse(peer, now);
+                _excusedMicros[peer] = now.MonotonicMicros;
+                continue;
+            }
             if (MayClose(peer, now))
                 Links.OfferToClose(peer, now, outbox);
+            heartbeats.Send(peer, now, outbox);
         }
     }
 
-    public void Tick(ClusterView view, Instant now, Outbox outbox)
+    /// <summary>When this node last skipped a heartbeat to the peer, or 0. Thread-safe.</summary>
+    public long ExcusedMicrosOf(ushort peer) => _excusedMicros.GetValueOrDefault(peer);
+
+    public void Tick(ClusterView view, PeerHealth health, Instant now, Outbox outbox)
     {
         _statuses.Tick(view.Map!, view.Self, now, Changed);
         foreach (ushort id in Changed)
         {
-            if (!view.IsAlive(id) && _statuses.Of(id) is not null)
+            if (_statuses.Of(id) is null)
+                health.RevokeExcuse(id);
+            else if (!view.IsAlive(id))
                 Links.OnPeerBack(id, now);
         }
         _witnesses.Expire(now, Changed);
@@ -101,6 +130,7 @@ internal sealed class PartialMesh(
         {
             IsAlive = true,
             IsRelayed = true,
+            IsPresumedNear = member.DataCentre == node.Identity.Self.DataCentre,
             HasHints = status.HasHints,
             HasFullDisk = status.HasFullDisk,
             HasSlowDisk = status.HasSlowDisk,
@@ -111,6 +141,9 @@ internal sealed class PartialMesh(
 
     private bool NeedsAllLinks(Instant now) =>
         _statuses.LacksMajority(now) || node.Broker.HasAnnouncedTopics || node.Scaling is { IsController: true };
+
+    private bool MayExcuse(ushort peer, Instant now) => Links.IsTemporary(peer) && _statuses.Of(peer) is not null
+        && isReachable(peer, now) && !node.Control.Stalls.IsAwaited(peer);
 
     private bool MayClose(ushort peer, Instant now) => _statuses.Of(peer) is not null && !NeedsAllLinks(now);
 

@@ -21,6 +21,8 @@ internal sealed class RelayedStatuses(TorcNode node, Func<ushort, Instant, bool>
 
     public RelayedStatus? Of(ushort member) => member < _merged.Length ? _merged[member] : null;
 
+    public bool HasMajority => _minoritySinceMicros is null;
+
     /// <summary>Whether this node has been without the reports of a majority of the voters for a while.</summary>
     public bool LacksMajority(Instant now) => now.MonotonicMicros - _minoritySinceMicros >= _silenceMicros;
 

@@ -62,6 +62,9 @@ internal sealed class StallDetector(NodeOptions options)
     public bool IsLate(ushort node, Instant now) => Find(node) is { AskedMicros: > 0 and long asked } peer
         && now.MonotonicMicros - asked > LateMicros + (2 * peer.RoundTripMicros);
 
+    /// <summary>Whether a request, a heartbeat or a ping is unanswered.</summary>
+    public bool IsAwaited(ushort node) => Find(node) is { AskedMicros: > 0 } or { IsPinged: true };
+
     public void LinkUp(ushort node)
     {
         LinkDown(node);

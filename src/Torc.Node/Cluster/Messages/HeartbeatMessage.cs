@@ -60,6 +60,9 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The same for copies that have yet to catch up before the set of their partition may shrink.</summary>
     public ReadOnlySpan<byte> BehindBits { get; init; }
 
+    internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
+        | (IsStopping ? StopsFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
+
     public void Write(PeerBuffer to, PeerMessageKind kind)
     {
         ByteWriter body = to.Begin(kind, PeerFrame.ControlPartition);
@@ -67,9 +70,7 @@ public readonly ref struct HeartbeatMessage
         body.WriteInt64(WallMs);
         body.WriteUInt64(MapEpoch);
         body.WriteUInt32((uint)Math.Min(SyncMicros, uint.MaxValue));
-        int flags = (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0) | (IsStopping ? StopsFlag : 0)
-            | (HasFullDisk ? FullDiskFlag : 0) | (Outages << OutagesShift);
-        body.WriteByte(unchecked((byte)flags));
+        body.WriteByte(unchecked((byte)(StatusFlags | (Outages << OutagesShift))));
         body.WriteByte(Level);
         Log.Encode(body);
         body.WriteBlob(IncompleteBits);

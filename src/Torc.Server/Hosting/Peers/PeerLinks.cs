@@ -155,11 +155,12 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     }
 
     /// <summary>Ends links whose peer was silent for longer than a living one ever is.</summary>
-    internal void EndSilent(long nowMicros, long silenceMsMax)
+    internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> excusedMicrosOf)
     {
         foreach (PeerLink link in All())
         {
-            if (nowMicros - link.HeardMicros > silenceMsMax * Instant.MicrosPerMs)
+            long sinceMicros = Math.Max(link.HeardMicros, excusedMicrosOf(link.Node));
+            if (nowMicros - sinceMicros > silenceMsMax * Instant.MicrosPerMs)
                 link.End("the peer was silent for too long");
         }
     }

@@ -108,6 +108,65 @@ public sealed class PartialMeshTests
         cluster.AreLinked(Near, Far).ShouldBeTrue();
     }
 
+    [Theory]
+    [InlineData(Near, Far)]
+    [InlineData(Far, Near)]
+    public void A_subscription_at_any_step_of_closing_a_link_misses_nothing(int subscriber, int publisher)
+    {
+        int hops = 0;
+        for (LoopCluster trial = Create(); trial.AreLinked(Near, Far); trial.ElapseOneHop())
+            (++hops).ShouldBeLessThan(5_000);
+
+        for (int early = 1; early <= 3; early++)
+        {
+            LoopCluster cluster = Create();
+            for (int hop = 0; hop < hops - early; hop++)
+                cluster.ElapseOneHop();
+            string reply = cluster[subscriber].Call("SUBSCRIBE", "news");
+            cluster.Elapse(40);
+            if (!cluster.AreLinked(Near, Far))
+            {
+                (reply + cluster[subscriber].TakeOutput()).ShouldBe("");
+                cluster.Link(Near, Far);
+                cluster.Link(Far, Near);
+                cluster.Run();
+            }
+            (reply + cluster[subscriber].TakeOutput()).ShouldBe("*3 $9 subscribe $4 news :1");
+            cluster[publisher].Call("PUBLISH", "news", "hello").ShouldBe(":1");
+        }
+
+        static LoopCluster Create() => new(7, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+    }
+
+    [Fact]
+    public void A_declined_offer_to_close_does_not_delay_a_subscription()
+    {
+        var cluster = new LoopCluster(7, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        cluster[Near].Call("SUBSCRIBE", "news");
+        cluster.Elapse(2_000);
+
+        cluster[Far].Call("SUBSCRIBE", "news").ShouldBe("*3 $9 subscribe $4 news :1");
+    }
+
+    [Fact]
+    public void An_unlinked_peer_ranks_behind_the_linked_peers_of_its_data_center()
+    {
+        var cluster = new LoopCluster(12, partitions: 16, shards: 1, dataCentres: 2, copies: 1, options: Options);
+        cluster.Elapse(1_000);
+        ClusterView view = cluster[8].Node.View;
+        PeerState linked = view.PeerOf(0)! with { LatencyMicros = 500 };
+        PeerState[] ranked =
+        [
+            linked,
+            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCentre: "dc0" }),
+            linked with { LatencyMicros = 80_000 },
+            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCentre: "dc1" }),
+            linked with { HasSlowDisk = true },
+        ];
+
+        ranked.Zip(ranked.Skip(1)).ShouldAllBe(pair => pair.First.Distance < pair.Second.Distance);
+    }
+
     [Fact]
     public void A_link_may_take_as_long_to_open_as_a_peer_may_be_silent()
     {

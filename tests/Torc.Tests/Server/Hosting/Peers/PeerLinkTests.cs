@@ -140,11 +140,24 @@ public sealed class PeerLinkTests
         Task<string> second = links.Serve(newer, static (_, _) => { });
         (await first.WaitAsync(Patience)).ShouldBe("the peer opened another connection");
         links.Of(1).ShouldBe(newer);
-        links.EndSilent(newer.HeardMicros + 5_001_000, 5_000);
+        links.EndSilent(newer.HeardMicros + 5_001_000, 5_000, static _ => 0);
         (await second.WaitAsync(Patience)).ShouldBe("the peer was silent for too long");
         told.ShouldBe(["up 1", "down 1", "up 1", "down 1"]);
         links.LastEndReasonOf(1).ShouldBe("the peer was silent for too long");
         links.Open.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_link_stays_open_while_its_silence_is_excused()
+    {
+        var links = new PeerLinks(static _ => { }, static _ => { });
+        using var link = new PeerLink(Greeting(1), _pipes.Left);
+        Task<string> served = links.Serve(link, static (_, _) => { });
+
+        links.EndSilent(link.HeardMicros + 9_000_000, 5_000, node => node == 1 ? link.HeardMicros + 8_000_000 : 0);
+        links.EndAll("the test is over");
+
+        (await served.WaitAsync(Patience)).ShouldBe("the test is over");
     }
 
     private static LinkPolicy Policy(int firstNodes) => new(new NodeInfo(0, "", "", 0, 0, "", "", 1, 1), MembershipState.Forming, null, firstNodes);

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+
+namespace Torc.Node.Cluster.Control;
+
+/// <summary>
+/// Tells the broker which idle links may be about to close. A peer forgets this node's subscriptions when their link
+/// closes, so an acknowledgment on such a link must not confirm a subscription.
+/// </summary>
+/// <remarks>
+/// The broker and the control plane see the same links open, but at different times. Each therefore counts the links to
+/// a peer, and a mark applies to all links up to a number.
+/// </remarks>
+internal sealed class ClosingLinks(Func<bool> hasSubscriptions)
+{
+    private readonly Dictionary<ushort, int> _opened = [];
+    private readonly ConcurrentDictionary<ushort, int> _marked = new();
+
+    public void OnLinkUp(ushort peer) => _opened[peer] = _opened.GetValueOrDefault(peer) + 1;
+
+    /// <summary>Call this before any step toward closing. Returns false if subscribers need the link.</summary>
+    public bool TryMark(ushort peer)
+    {
+        // Marking comes first, so a concurrent subscription is either seen here or sees the mark.
+        int before = _marked.GetValueOrDefault(peer);
+        _marked[peer] = _opened[peer];
+        Interlocked.MemoryBarrier();
+        if (!hasSubscriptions())
+            return true;
+        _marked[peer] = before;
+        return false;
+    }
+
+    public void Unmark(ushort peer) => _marked[peer] = _opened[peer] - 1;
+
+    /// <summary>The first link to a peer has the number 1. Thread-safe.</summary>
+    public bool Contains(ushort peer, int linkNumber) => linkNumber <= _marked.GetValueOrDefault(peer);
+}
