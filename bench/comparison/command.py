@@ -119,7 +119,8 @@ def parse(arguments):
     parser.add_argument("--json", metavar="FILE", help="all figures, every sample, as JSON; '-' prints it instead of the tables")
     options = parser.parse_args(arguments)
     if options.rounds is None:
-        options.rounds = paged.ROUNDS if options.scenarios == [scenarios.PAGED] else ROUNDS
+        fewer = {scenarios.PAGED: paged.ROUNDS, scenarios.OVERLOAD: overload.ROUNDS}
+        options.rounds = fewer.get(" ".join(options.scenarios), ROUNDS)
     unknown = [name for name in options.scenarios if name not in scenarios.NAMES]
     if unknown:
         parser.error(f"no scenario {', '.join(unknown)}; there are: {', '.join(scenarios.NAMES)}")

@@ -1,9 +1,11 @@
 """The `overload` scenario: three nodes under more SETs than they can serve, and a tenant beside a flood.
 
-The clients send prepared batches and only count the replies, so that they leave the CPUs to the nodes.
+The clients send prepared batches and only count the replies, so that they leave the CPUs to the nodes. The loads
+alternate in rounds and are compared by their medians, because compaction starts late and then comes in bursts.
 """
 import itertools
 import selectors
+import statistics
 import time
 from dataclasses import dataclass
 from typing import Any
@@ -15,6 +17,7 @@ from comparison.processes import Trouble, ask
 from comparison.units import READ_BYTES, command, connect
 
 NODES = 3
+ROUNDS = 3
 KEYS = 600_000
 VALUE = b"v" * 100
 PEAK_SHAPES = ((48, 16), (48, 64), (48, 256))  # connections, commands per batch
@@ -23,6 +26,7 @@ TENANT_RATE = 300
 SHARE_REQUIRED = 0.8
 POLL_S = 0.005
 POLLED_CLIENTS = 30
+BATCHES_PER_SEND_MAX = 8
 WARM_UPS_MAX = 5
 
 
@@ -60,8 +64,9 @@ class Client:
         due = elapsed_s * shape.rate / shape.connections - self.phase * shape.batch if shape.rate else self.answered
         while self.unsent or self.sent <= due:
             if not self.unsent:
-                self.unsent = memoryview(next(self.batches))
-                self.sent += shape.batch
+                count = min(1 + int(due - self.sent) // shape.batch, BATCHES_PER_SEND_MAX)
+                self.unsent = memoryview(b"".join(itertools.islice(self.batches, count)))
+                self.sent += count * shape.batch
             try:
                 self.unsent = self.unsent[self.link.send(self.unsent):]
             except BlockingIOError:
@@ -93,19 +98,21 @@ def drive(clients: list[Client], started: float, until_s: float) -> None:
                 key.data.send(elapsed_s)
 
 
-def run(cluster: Torc, seconds: float, shapes: dict[str, Shape]) -> list[dict[str, Any]]:
+def run(cluster: Torc, filling_s: float, seconds: float, shapes: dict[str, Shape]) -> list[dict[str, Any]]:
     """Runs the shapes together. Rates leave out a first part in which the queues fill, but errors include it."""
     groups = {name: [Client(cluster.ports[number % NODES], number, shape) for number in range(shape.connections)]
               for name, shape in shapes.items()}
     clients = [client for group in groups.values() for client in group]
     try:
         started = time.monotonic()
-        drive(clients, started, seconds)
+        drive(clients, started, filling_s)
         before = {client: client.succeeded for client in clients}
         measured_from, cpu_before = time.monotonic(), cluster.processor_seconds()
-        drive(clients, started, 3 * seconds)
+        generator_before = time.process_time()
+        drive(clients, started, measured_from - started + seconds)
+        generator_s = time.process_time() - generator_before
         measured_s = time.monotonic() - measured_from
-        cpus = (cluster.processor_seconds() - cpu_before) / measured_s
+        nodes_s = cluster.processor_seconds() - cpu_before
         for port in cluster.ports:
             ask(port, "CLIENT KILL TYPE normal")  # a node would still run the backlog of a closed connection
     finally:
@@ -113,15 +120,17 @@ def run(cluster: Torc, seconds: float, shapes: dict[str, Shape]) -> list[dict[st
             client.link.close()
     for process in cluster.processes:
         process.wait_until(lambda: b"connected_clients:1\r" in ask(process.port, "INFO clients"), "closing connections")
+    millions = max(1, sum(client.succeeded - before[client] for client in clients)) / 1e6
+    costs = {"cpus": nodes_s / measured_s, "node_us": nodes_s / millions, "generator_us": generator_s / millions}
     return [{"load": name, "rate": sum(client.succeeded - before[client] for client in group) / measured_s,
-             "errors": sum(client.answered - client.succeeded for client in group), "cpus": cpus}
+             "errors": sum(client.answered - client.succeeded for client in group), **costs}
             for name, group in groups.items()]
 
 
 def warm_up(cluster: Torc, seconds: float) -> None:
     for _ in range(WARM_UPS_MAX):
         before = cluster.compiler_seconds(), cluster.processor_seconds()
-        run(cluster, seconds, {"bulk loads": Shape(*PEAK_SHAPES[1]), "short pipelines": Shape(6, 4)})
+        run(cluster, 0, 3 * seconds, {"bulk loads": Shape(*PEAK_SHAPES[1]), "short pipelines": Shape(6, 4)})
         if cluster.is_warm_since(*before):
             return
 
@@ -131,28 +140,51 @@ def require(port: int, line: str) -> None:
         raise Trouble(f"{line} failed: {reply!r}")
 
 
+def flood(cluster: Torc, seconds: float, peak: float, name: str, limit: int) -> list[dict[str, Any]]:
+    require(cluster.ports[0], f"ACL SETUSER flood on nopass ~* +set commands-per-second={limit}")
+    return run(cluster, seconds, 2 * seconds, {
+        f"three times the peak, {name}": Shape(FLOOD_CONNECTIONS, 100, 3 * peak, b"flood"),
+        f"a user at {TENANT_RATE}/s beside the flood with {name}": Shape(30, 1, TENANT_RATE, b"shop")})
+
+
+def summarize(runs: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Returns one row for each load, with the medians of its runs and the sum of their errors."""
+    rows = []
+    for load in dict.fromkeys(row["load"] for row in runs):
+        same = [row for row in runs if row["load"] == load]
+        medians = {name: statistics.median(row[name] for row in same)
+                   for name in ("rate", "cpus", "node_us", "generator_us")}
+        rows.append({"load": load, "rates": [row["rate"] for row in same],
+                     "errors": sum(row["errors"] for row in same), **medians})
+    return rows
+
+
+def peak_of(runs: list[dict[str, Any]]) -> float:
+    return float(max(row["rate"] for row in summarize(runs)))
+
+
 def measure(settings: Settings) -> dict[str, Any]:
     cluster = Torc("torc", settings.base_port, settings.torc, ["--durability=os"], nodes=NODES)
     seconds = settings.seconds
+    deep, deep_name = Shape(FLOOD_CONNECTIONS, 1_000), f"{FLOOD_CONNECTIONS} pipelines of 1,000"
     try:
         cluster.start()
-        warm_up(cluster, seconds)
-        rows = []
-        for connections, batch in PEAK_SHAPES:
-            rows += run(cluster, seconds, {f"{connections} pipelines of {batch}": Shape(connections, batch)})
-        peak = max(row["rate"] for row in rows)
-        deep = Shape(FLOOD_CONNECTIONS, 1_000)
-        rows += run(cluster, seconds, {f"{FLOOD_CONNECTIONS} pipelines of 1,000": deep})
         require(cluster.ports[0], f"ACL SETUSER shop on nopass ~* +set commands-per-second={TENANT_RATE}")
-        for name, limit in (("no limit", 0), ("limited to 20% of it", max(1, round(peak / NODES / 5)))):
-            require(cluster.ports[0], f"ACL SETUSER flood on nopass ~* +set commands-per-second={limit}")
-            rows += run(cluster, seconds, {
-                f"three times the peak, {name}": Shape(FLOOD_CONNECTIONS, 100, 3 * peak, b"flood"),
-                f"beside it, a user at {TENANT_RATE}/s": Shape(30, 1, TENANT_RATE, b"shop")})
+        warm_up(cluster, seconds)
+        normal: list[dict[str, Any]] = []
+        overloaded: list[dict[str, Any]] = []
+        for _ in range(settings.rounds):
+            for connections, batch in PEAK_SHAPES:
+                shapes = {f"{connections} pipelines of {batch}": Shape(connections, batch)}
+                normal += run(cluster, seconds / 6, seconds, shapes)
+            overloaded += flood(cluster, seconds, peak_of(normal), "no limit", 0)
+            overloaded += run(cluster, seconds / 2, seconds, {deep_name: deep})
+        peak = peak_of(normal)
+        overloaded += flood(cluster, seconds, peak, "a limit of 20%", max(1, round(peak / NODES / 5)))
         for port in cluster.ports:
             require(port, "CONFIG SET pipelined-commands-max 0")
-        rows += run(cluster, seconds, {f"{FLOOD_CONNECTIONS} pipelines of 1,000, no admission control": deep})
-        return {"peak": peak, "loads": rows}
+        overloaded += run(cluster, seconds, seconds, {f"{deep_name}, no admission control": deep})
+        return {"peak": peak, "loads": summarize(normal + overloaded)}
     finally:
         cluster.end()
 
@@ -160,6 +192,8 @@ def measure(settings: Settings) -> dict[str, Any]:
 def print_figures(figures: dict[str, Any]) -> None:
     print(f"\n### overload: SETs on three nodes, which must keep {SHARE_REQUIRED:.0%} of their peak rate\n")
     report.print_table(
-        ["load", "successful/s", "of the peak", "errors", "CPUs of the nodes"],
-        [[row["load"], f"{row['rate']:,.0f}", f"{row['rate'] / figures['peak']:.0%}", f"{row['errors']:,}",
-          f"{row['cpus']:.2f}"] for row in figures["loads"]])
+        ["load", "successful/s", "range", "of the peak", "errors", "CPUs of the nodes",
+         "CPU µs per SET: nodes / generator"],
+        [[row["load"], f"{row['rate']:,.0f}", f"{min(row['rates']):,.0f}–{max(row['rates']):,.0f}",
+          f"{row['rate'] / figures['peak']:.0%}", f"{row['errors']:,}", f"{row['cpus']:.2f}",
+          f"{row['node_us']:.1f} / {row['generator_us']:.1f}"] for row in figures["loads"]])
