@@ -43,6 +43,18 @@ public class AllocationTests
         Allocations.Least(() => Repeat(cluster, loneGet)).ShouldBe(0, "bytes for lone GETs");
     }
 
+    [Fact]
+    public void Commands_in_the_slow_log_allocate_nothing()
+    {
+        var cluster = new SteadyCluster(1);
+        cluster.Session.Node.Metrics.Configure(new NodeOptions { SlowLogFromMicros = 0, SlowLogLengthMax = 5 });
+        byte[] sets = Batch(static key => ["SET", $"key:{key}", new string('v', 125 + key)]);
+        cluster.Run(sets);
+
+        Allocations.Least(() => cluster.Run(sets)).ShouldBe(0);
+        cluster.Session.Node.Metrics.SlowLog.Length.ShouldBe(5);
+    }
+
     /// <summary>At quorum of six replicas in two data centres, one of which is sent each write once and passes it on.</summary>
     [Fact]
     public void Nor_do_sets_that_are_relayed()

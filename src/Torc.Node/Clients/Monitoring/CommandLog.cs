@@ -12,47 +12,37 @@ public sealed record LoggedCommand(
 /// </summary>
 /// <remarks>
 /// It is a ring buffer indexed by entry ID modulo its length. Sessions on any thread therefore write without a lock,
-/// and a reader recognizes an overwritten entry by its ID.
+/// and a reader recognizes an overwritten entry by its ID. Entries that nobody has read are reused, because an
+/// overloaded node logs nearly every command.
 /// </remarks>
 public sealed class CommandLog
 {
     private const int ArgumentsMax = 32;
     private const int ArgumentBytesMax = 128;
 
-    private LoggedCommand?[] _entries = [];
+    private Entry?[] _entries = [];
     private long _next;
     private long _first; // those before it were reset
 
     /// <summary>Negative: nothing is kept.</summary>
     public long Threshold { get; private set; } = -1;
 
-    public int Length => Newest(int.MaxValue).Count;
+    public int Length => FreezeNewest(int.MaxValue).Count;
 
     internal void Configure(long threshold, int lengthMax)
     {
         Threshold = threshold;
         if (lengthMax == _entries.Length)
             return;
-        var entries = new LoggedCommand?[lengthMax];
-        foreach (LoggedCommand entry in Newest(lengthMax))
+        var entries = new Entry?[lengthMax];
+        foreach (Entry entry in FreezeNewest(lengthMax))
             entries[entry.Id % lengthMax] = entry;
         Volatile.Write(ref _entries, entries);
     }
 
     /// <summary>Newest first.</summary>
-    public IReadOnlyList<LoggedCommand> Newest(int count)
-    {
-        LoggedCommand?[] entries = Volatile.Read(ref _entries);
-        var found = new List<LoggedCommand>();
-        long next = Interlocked.Read(ref _next);
-        long oldest = Math.Max(Interlocked.Read(ref _first), next - entries.Length);
-        for (long id = next - 1; id >= oldest && found.Count < count; id--)
-        {
-            if (Volatile.Read(ref entries[id % entries.Length]) is { } entry && entry.Id == id)
-                found.Add(entry);
-        }
-        return found;
-    }
+    public IReadOnlyList<LoggedCommand> Newest(int count) =>
+        FreezeNewest(count).ConvertAll(static entry => entry.Read());
 
     public void Reset() => Interlocked.Exchange(ref _first, Interlocked.Read(ref _next));
 
@@ -60,8 +50,10 @@ public sealed class CommandLog
 
     internal void Observe(Session session, Request request, long cost, Instant now)
     {
-        if (Accepts(cost))
-            Add(session, Shorten(request), cost, now);
+        if (!Accepts(cost) || BeginEntry() is not { } entry)
+            return;
+        entry.Arguments.Add(request.Spec, request.Arguments, ArgumentsMax, ArgumentBytesMax);
+        entry.Publish(session, cost, now);
     }
 
     /// <summary>A copy of a command's arguments as an entry shows them.</summary>
@@ -70,11 +62,80 @@ public sealed class CommandLog
 
     internal void Add(Session session, byte[][] arguments, long cost, Instant now)
     {
-        LoggedCommand?[] entries = Volatile.Read(ref _entries);
-        if (entries.Length == 0)
+        if (BeginEntry() is not { } entry)
             return;
+        foreach (byte[] argument in arguments)
+            entry.Arguments.Add(argument);
+        entry.Publish(session, cost, now);
+    }
+
+    /// <summary>Returns null if the log keeps nothing.</summary>
+    private Entry? BeginEntry()
+    {
+        Entry?[] entries = Volatile.Read(ref _entries);
+        if (entries.Length == 0)
+            return null;
         long id = Interlocked.Increment(ref _next) - 1;
-        var entry = new LoggedCommand(id, now.WallMs / 1_000, cost, arguments, session.Address, session.Name);
-        Volatile.Write(ref entries[id % entries.Length], entry);
+        ref Entry? slot = ref entries[id % entries.Length];
+        if (Volatile.Read(ref slot) is not { } entry || !entry.TryReuse())
+        {
+            entry = new Entry();
+            Volatile.Write(ref slot, entry);
+        }
+        entry.Id = id;
+        entry.Arguments.Clear();
+        return entry;
+    }
+
+    private List<Entry> FreezeNewest(int count)
+    {
+        Entry?[] entries = Volatile.Read(ref _entries);
+        var found = new List<Entry>();
+        long next = Interlocked.Read(ref _next);
+        long oldest = Math.Max(Interlocked.Read(ref _first), next - entries.Length);
+        for (long id = next - 1; id >= oldest && found.Count < count; id--)
+        {
+            if (Volatile.Read(ref entries[id % entries.Length]) is { } entry && entry.TryFreeze() && entry.Id == id)
+                found.Add(entry);
+        }
+        return found;
+    }
+
+    /// <summary>Belongs to one writer until it is published, and never changes once a reader has frozen it.</summary>
+    private sealed class Entry
+    {
+        private State _state;
+        private long _unixSeconds;
+        private long _cost;
+        private string _address = "";
+        private string _clientName = "";
+
+        private enum State
+        {
+            Writing,
+            Published,
+            Frozen,
+        }
+
+        public long Id { get; set; }
+
+        public ShownArguments Arguments { get; } = new();
+
+        public bool TryReuse() =>
+            Interlocked.CompareExchange(ref _state, State.Writing, State.Published) == State.Published;
+
+        public bool TryFreeze() =>
+            Interlocked.CompareExchange(ref _state, State.Frozen, State.Published) != State.Writing;
+
+        public void Publish(Session session, long cost, Instant now)
+        {
+            _unixSeconds = now.WallMs / 1_000;
+            _cost = cost;
+            _address = session.Address;
+            _clientName = session.Name;
+            Interlocked.Exchange(ref _state, State.Published);
+        }
+
+        public LoggedCommand Read() => new(Id, _unixSeconds, _cost, Arguments.ToArrays(), _address, _clientName);
     }
 }

@@ -12,6 +12,10 @@ namespace Torc.Node.Replication.Operations;
 internal sealed class OperationPool(Shard shard)
 {
     private const int FreeMax = 1024;
+
+    /// <summary>Bulk loads keep up to <see cref="NodeOptions.PipelinedCommandsMax"/> small writes in flight.</summary>
+    private const int FreeWritesMax = 4096;
+
     private readonly Stack<ReadOperation> _reads = new();
     private readonly Stack<WriteOperation> _writes = new();
     private readonly Stack<LocalUpdateOperation> _localUpdates = new();
@@ -66,7 +70,7 @@ internal sealed class OperationPool(Shard shard)
             case ReadOperation read when _reads.Count < FreeMax:
                 _reads.Push(read);
                 break;
-            case WriteOperation write when _writes.Count < FreeMax:
+            case WriteOperation write when _writes.Count < FreeWritesMax:
                 _writes.Push(write);
                 break;
             case OneRoundOperation oneRound when _oneRounds.Count < FreeMax:

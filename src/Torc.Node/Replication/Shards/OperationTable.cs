@@ -13,6 +13,12 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 internal sealed class OperationTable(int operationsMax)
 {
+    /// <summary>A walk over thousands of operations would otherwise wait for a cache miss at each one.</summary>
+    private const int PrefetchDistance = 16;
+
+    /// <summary>The part of an operation that holds its ID and deadline, at any alignment.</summary>
+    private const int TickBytes = 128;
+
     private readonly Stack<int> _free = new();
     private readonly List<Operation> _walk = [];
     private readonly Dictionary<ulong, int> _forwardsByKey = [];
@@ -204,6 +210,8 @@ internal sealed class OperationTable(int operationsMax)
         _walk.Clear();
         for (int slot = 0; slot < _used; slot++)
         {
+            if (slot + PrefetchDistance < _used && _operations[slot + PrefetchDistance] is { } ahead)
+                CpuCache.Prefetch(ahead, TickBytes);
             if (_operations[slot] is { } operation)
                 _walk.Add(operation);
         }
