@@ -43,13 +43,6 @@ internal struct PipelineWindow(Session session)
             Resize();
     }
 
-    /// <summary>The session has consumed all the input that it can.</summary>
-    public readonly void OnReceived(int outstanding, bool hasInputLeft)
-    {
-        if (hasInputLeft && IsReduced && outstanding >= Commands)
-            Budget.CountWait();
-    }
-
     /// <summary>Returns the share, because the connection is idle, blocked or closed.</summary>
     public void Leave()
     {

@@ -216,6 +216,9 @@ public sealed class Session
     public bool TakesManyCommands => HasRoom && _queue.Count <= _pipeline.Commands / 2
         && ReadsInWindow <= _window.Reads / 2;
 
+    /// <summary>Whether the commands in flight fill the session's share of the <see cref="PipelineBudget"/>.</summary>
+    public bool IsShareUsedUp => _pipeline.IsReduced && _queue.Count >= _pipeline.Commands;
+
     /// <summary>Whether an oversized command is arriving. It is rejected when its end has been read.</summary>
     public bool IsSkippingOversizedCommand => _reader.Refusal is not null;
 
@@ -247,10 +250,11 @@ public sealed class Session
     public long UpdateThrottlePause(Instant now) => Login.Throttle?.UpdatePause(now) ?? 0;
 
     /// <summary>
-    /// Consumes commands from the front of <paramref name="input"/> until it is empty or <see cref="TakesCommands"/> is
-    /// false. The host then collects the requests for shards with <see cref="TakeDispatched"/>.
+    /// Consumes commands from the front of <paramref name="input"/> until it is empty, <see cref="TakesCommands"/> is
+    /// false, or <see cref="CommandsAccepted"/> reaches <paramref name="acceptedMax"/>. The host then collects the
+    /// requests for shards with <see cref="TakeDispatched"/>.
     /// </summary>
-    public void Receive(ref ReadOnlySequence<byte> input, Instant now)
+    public void Receive(ref ReadOnlySequence<byte> input, Instant now, long acceptedMax = long.MaxValue)
     {
         _now = now;
         Login.Refresh();
@@ -261,25 +265,33 @@ public sealed class Session
         while (input.TryGet(ref next, out ReadOnlyMemory<byte> piece))
         {
             ReadOnlySpan<byte> rest = piece.Span;
-            bool goesOn = TakeCommands(ref rest);
+            bool goesOn = TakeCommands(ref rest, acceptedMax);
             taken += piece.Length - rest.Length;
             if (!goesOn)
                 break;
         }
         input = input.Slice(taken);
         _scheduler.Unknown.UnparsedBytes = input.Length;
-        _pipeline.OnReceived(_queue.Count, hasInputLeft: !input.IsEmpty);
+        if (!input.IsEmpty && IsShareUsedUp)
+            _node.Pipelines.CountWait();
         FlushReady();
+    }
+
+    /// <summary>The host has received this much input, but serves other connections before it offers it.</summary>
+    public void OnInputDeferred(long bytes)
+    {
+        _scheduler.Unknown.UnparsedBytes = bytes;
+        _node.Pipelines.CountWait();
     }
 
     /// <summary>
     /// Consumes commands from one input segment. Returns true if the segment is used up and parsing can continue in the
     /// next.
     /// </summary>
-    private bool TakeCommands(ref ReadOnlySpan<byte> input)
+    private bool TakeCommands(ref ReadOnlySpan<byte> input, long acceptedMax)
     {
         FreeList<Request>.Local free = FreeList<Request>.OfThread;
-        while (TakesCommands)
+        while (TakesCommands && _tickets < acceptedMax)
         {
             if (_scheduler.MustStartBefore(input))
             {

@@ -57,6 +57,7 @@ internal sealed class ClientConnection : IRequestSource
     private readonly ClientAccount _account;
     private OutputLimits _limits;
     private SubscriberOutputLimit _patience;
+    private InputPacer _pacer;
     private readonly Lock _gate = new();
     private TaskCompletionSource? _whenRested;
     private long _activeMicros = HostClock.MonotonicMicros;
@@ -428,15 +429,20 @@ internal sealed class ClientConnection : IRequestSource
             Interlocked.Exchange(ref _activeMicros, now.MonotonicMicros);
             if (length > 0 && _session.UpdateThrottlePause(now) is > 0 and long pauseMicros)
                 return WhenPauseIsOver(pauseMicros);
+            InputBacklog? backlog = EventLoop.Current?.Backlog;
+            if (backlog is not null && _pacer.TryDefer(backlog, length))
+                return WhenTurnComes(backlog, length);
             if (length > 0 && !_sender.IsBehind && !_account.TryAdmit())
                 return WhenAdmitted();
+            long accepted = _session.CommandsAccepted;
+            long acceptedMax = accepted + InputPacer.CommandsMax(backlog);
             // Again when it stopped for its output alone. Of a client that does not read its replies nothing more is taken.
             do
             {
                 if (_sender.IsBehind)
                     break;
                 if (_memcached is null)
-                    _session.Receive(ref bytes, now);
+                    _session.Receive(ref bytes, now, acceptedMax);
                 else
                     _memcached.Receive(ref bytes, now);
                 if (EventLoop.Current is { } loop)
@@ -445,11 +451,13 @@ internal sealed class ClientConnection : IRequestSource
                     dispatched += _dispatch.Queue();
                 SendOutput();
             }
-            while (!bytes.IsEmpty && TakesCommands);
+            while (!bytes.IsEmpty && TakesCommands && _session.CommandsAccepted < acceptedMax);
+            _pacer.OnTaken(
+                backlog, length - bytes.Length, _session.CommandsAccepted - accepted, _session.IsShareUsedUp);
             if (_session.IsSkippingOversizedCommand != (_refusingSinceMicros > 0))
                 Interlocked.Exchange(ref _refusingSinceMicros, _session.IsSkippingOversizedCommand ? now.MonotonicMicros : 0);
             _account.OnInput(length - bytes.Length);
-            full = !TakesCommands || _sender.IsBehind;
+            full = !TakesCommands || _sender.IsBehind || _session.CommandsAccepted >= acceptedMax;
             close = _session.CloseAfterOutput;
         }
         Interlocked.Add(ref _inputBytes, length - bytes.Length);
@@ -471,6 +479,27 @@ internal sealed class ClientConnection : IRequestSource
         return admitted.Task.WaitAsync(_ending.Token);
     }
 
+    /// <summary>Under the lock. The reader continues on the same loop, which then holds no lock.</summary>
+    private Task WhenTurnComes(InputBacklog backlog, long inputBytes)
+    {
+        var turn = new TaskCompletionSource();
+        _waitsForAdmission = true;
+        if (_memcached is null)
+            _session.OnInputDeferred(inputBytes);
+        backlog.Add(() =>
+        {
+            EndAdmissionWait();
+            turn.SetResult();
+        });
+        return turn.Task.WaitAsync(_ending.Token);
+    }
+
+    private void EndAdmissionWait()
+    {
+        Interlocked.Exchange(ref _activeMicros, HostClock.MonotonicMicros);
+        _waitsForAdmission = false;
+    }
+
     /// <summary>Drops the input of a client that has left, because it would otherwise trickle in for minutes.</summary>
     private async Task WhenPauseIsOver(long micros)
     {
@@ -486,8 +515,7 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>Resumes the reader on its event loop.</summary>
     private void Admit(TaskCompletionSource admitted)
     {
-        Interlocked.Exchange(ref _activeMicros, HostClock.MonotonicMicros);
-        _waitsForAdmission = false;
+        EndAdmissionWait();
         if (Loop is { } loop)
             loop.Post(admitted.SetResult);
         else

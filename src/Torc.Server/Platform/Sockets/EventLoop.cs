@@ -95,6 +95,8 @@ internal sealed class EventLoop : IDisposable
     /// <summary>On the loop's thread: what serves its sockets.</summary>
     internal ISocketQueue Queue => _queue!;
 
+    internal InputBacklog Backlog { get; } = new();
+
     internal bool UsesRing => _queue is RingQueue;
 
     /// <summary>Returns when it runs.</summary>
@@ -197,7 +199,10 @@ internal sealed class EventLoop : IDisposable
             {
                 queue.Wait();
                 RunPosted();
+                Backlog.RunRound();
                 RunDeferred();
+                if (!Backlog.IsEmpty)
+                    WakeUpSoon();
             }
         }
         catch (Exception error)

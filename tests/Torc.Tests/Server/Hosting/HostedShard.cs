@@ -77,6 +77,8 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 
     public ShardHost Host { get; }
 
+    public EventLoop Loop => _loop.ShouldNotBeNull();
+
     public ClientBudget Budget { get; }
 
     public ClientRegistry Clients { get; } = new();
@@ -89,6 +91,13 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// <param name="wasWoken">Whoever had the connection before was to be woken, and had noticed by itself.</param>
     public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool wasWoken = false)
     {
+        (IDuplexPipe end, ClientConnection client) = Accept(outputBytesMax, wasWoken);
+        return (end, Task.Run(client.Run), client);
+    }
+
+    /// <summary>Like <see cref="Connect"/>, but the caller runs the connection.</summary>
+    public (IDuplexPipe End, ClientConnection Connection) Accept(long outputBytesMax = 1 << 20, bool wasWoken = false)
+    {
         var pipes = new PipePair();
         if (wasWoken)
             pipes.Right.Input.CancelPendingRead();
@@ -97,7 +106,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
             context, _node.OpenSession(Clients.NextId(), "test", "test"), [Host], _broker,
             new OutputLimits { ReplyBytes = outputBytesMax }, Budget);
         Clients.Add(client);
-        return (pipes.Left, Task.Run(client.Run), client);
+        return (pipes.Left, client);
     }
 
     public void Fail(Exception error) => _failed.TrySetResult(error);
