@@ -78,7 +78,7 @@ public sealed class TorcNode
         Metrics = new NodeMetrics(commands);
         Metrics.Configure(options);
         Actor = Actor.Of(identity.Self.Id, identity.Incarnation);
-        PartitionCount = identity.Map?.PartitionCount ?? settings.PartitionCount;
+        PartitionCount = identity.Map?.PartitionCount ?? settings.PartitionsMax;
         _shards = new Shard?[identity.ShardCount];
         AllPartitions = [.. Enumerable.Range(0, PartitionCount).Select(static partition => (ushort)partition)];
         _familyStates = [.. commands.Families.Select(family => family.CreateState?.Invoke(this)).OfType<object>()];
@@ -142,9 +142,13 @@ public sealed class TorcNode
     /// </summary>
     public Actor Actor { get; private set; }
 
-    public int PartitionCount { get; }
+    /// <summary>
+    /// Until the node has its first map, this may be only an upper bound. The shards are open by then, so a table that
+    /// they have sized with it can be longer than the final count.
+    /// </summary>
+    public int PartitionCount { get; private set; }
 
-    internal IReadOnlyList<ushort> AllPartitions { get; }
+    internal IReadOnlyList<ushort> AllPartitions { get; private set; }
 
     /// <summary>The topology that is shown to cluster clients.</summary>
     internal TopologyWatch Topology { get; }
@@ -352,6 +356,14 @@ public sealed class TorcNode
     }
 
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
+
+    /// <summary>Adopts the count of the node's first map, before any view has that map.</summary>
+    internal void AdoptPartitionCount(int count)
+    {
+        Check.That(count <= PartitionCount);
+        PartitionCount = count;
+        AllPartitions = [.. AllPartitions.Take(count)];
+    }
 
     /// <summary>Adopts the ID under which a cluster map lists this node.</summary>
     internal void AdoptId(NodeInfo self)

@@ -452,6 +452,9 @@ public sealed unsafe class ShardStore : IDisposable
 
     public PartitionCounts Counts(byte keyspace, ushort partition) => _partitions.Get(keyspace, partition)?.Counts ?? default;
 
+    /// <summary>False if the keyspace has had no record since the store was opened.</summary>
+    public bool HasUsed(byte keyspace) => _partitions.HasUsed(keyspace);
+
     /// <summary>Takes everything appended so far, to be written, and synced as the durability says; null when there is nothing to do, or a group is under way.</summary>
     public FlushGroup? BeginFlush(Instant now) => _log.BeginFlush(now, _maintainer.WaitsForSync);
 

@@ -150,6 +150,9 @@ public sealed record RunSettings
     /// <summary>The newest cluster level that the nodes support.</summary>
     public byte LevelMax { get; init; } = ClusterLevel.Newest;
 
+    /// <summary>The nodes start without a partition count, so they choose the default or adopt the cluster's.</summary>
+    public bool OmitsPartitions { get; init; }
+
     /// <summary>Whether links open with proofs of a cluster secret.</summary>
     public bool HasClusterSecret { get; init; }
 
@@ -159,7 +162,7 @@ public sealed record RunSettings
     /// <summary>What the first nodes are told.</summary>
     internal FormationSettings Formation => new(
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
-        Partitions,
+        OmitsPartitions ? null : Partitions,
         Copies,
         [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id)))]);
 

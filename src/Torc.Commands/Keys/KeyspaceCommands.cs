@@ -1,6 +1,7 @@
 using Torc.Commands.Search;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -81,15 +82,40 @@ internal static class KeyspaceCommands
 
     private sealed class FlushPlan : PartsPlan
     {
+        private readonly List<(byte Database, ushort Partition)> _parts = [];
         private IReadOnlyList<ushort> _partitions = [];
-        private byte _firstKeyspace;
+        private PartitionSurvey? _survey;
 
         public override void Start(PlanContext context)
         {
-            bool all = context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
             _partitions = context.Session.IsClusterClient ? Unsettled(context.Session) : context.Partitions;
-            _firstKeyspace = all ? (byte)0 : context.Call.Keyspace;
-            Begin(context, all ? _partitions.Count * KeyspaceSettings.UserKeyspacesMax : _partitions.Count);
+            _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyRecords);
+            if (_survey is null)
+                BeginFlushing(context);
+        }
+
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        {
+            if (_survey is not { IsDone: false })
+                base.OnReply(context, part, reply);
+            else if (_survey.Take(part, reply))
+                BeginFlushing(context);
+        }
+
+        private void BeginFlushing(PlanContext context)
+        {
+            bool all = context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
+            for (byte database = 0; database < KeyspaceSettings.UserKeyspacesMax; database++)
+            {
+                if (!all && database != context.Call.Keyspace)
+                    continue;
+                foreach (ushort partition in _survey?.Occupied(database, _partitions) ?? _partitions)
+                    _parts.Add((database, partition));
+            }
+            // Clients that track keys expect an invalidation even if the database was empty.
+            if (_parts.Count == 0 && _partitions.Count > 0)
+                _parts.Add((context.Call.Keyspace, _partitions[0]));
+            Begin(context, _parts.Count);
         }
 
         /// <summary>Nothing may be left behind when every master was told this command.</summary>
@@ -100,8 +126,8 @@ internal static class KeyspaceCommands
         {
             Request request = context.NewRequest(InternalCommands.Flush);
             request.Keyspace = KeyspaceSettings.SystemId;
-            request.Arguments.Add([context.Databases.PlaceOf((byte)(_firstKeyspace + part / _partitions.Count))]);
-            context.IssueToPartition(request, _partitions[part % _partitions.Count]);
+            request.Arguments.Add([context.Databases.PlaceOf(_parts[part].Database)]);
+            context.IssueToPartition(request, _parts[part].Partition);
         }
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)

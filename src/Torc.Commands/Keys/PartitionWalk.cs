@@ -1,4 +1,5 @@
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Keys;
@@ -16,12 +17,23 @@ internal abstract class PartitionWalk : CommandPlan
     /// <summary>Records of one range.</summary>
     private const int RangeBudget = 1_000;
 
+    /// <summary>With many partitions, up to this many times more ranges run at once, each that much shorter.</summary>
+    private const int ScaleMax = 4;
+
     private readonly Dictionary<int, int> _partitionOfPart = [];
     private IReadOnlyList<ushort> _partitions = [];
+    private PartitionSurvey? _survey;
     private int _next;
+    private int _scale = 1;
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
+        if (_survey is { IsDone: false })
+        {
+            if (_survey.Take(part, reply))
+                Walk(context, _survey.Occupied(context.Call.Keyspace, _partitions));
+            return;
+        }
         _partitionOfPart.Remove(part, out int partition);
         if (ReplyReader.IsError(reply))
         {
@@ -47,8 +59,13 @@ internal abstract class PartitionWalk : CommandPlan
     protected void Begin(PlanContext context, IReadOnlyList<ushort> partitions)
     {
         _partitions = partitions;
-        IssueMore(context);
-        EndIfDone(context);
+        if (partitions.Count > PartitionsAtOnceMax)
+        {
+            _scale = Math.Min(context.Session.View.Map?.PartitionScale ?? 1, ScaleMax);
+            _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
+        }
+        if (_survey is null)
+            Walk(context, partitions);
     }
 
     /// <summary>Only keys that match it are of interest; empty for all. Others may come all the same.</summary>
@@ -60,6 +77,13 @@ internal abstract class PartitionWalk : CommandPlan
     /// <summary>All were seen: write the reply.</summary>
     protected abstract void OnEnd(PlanContext context);
 
+    private void Walk(PlanContext context, IReadOnlyList<ushort> partitions)
+    {
+        _partitions = partitions;
+        IssueMore(context);
+        EndIfDone(context);
+    }
+
     private void EndIfDone(PlanContext context)
     {
         if (context.Outstanding > 0)
@@ -70,10 +94,11 @@ internal abstract class PartitionWalk : CommandPlan
 
     private void IssueMore(PlanContext context)
     {
-        while (_next < _partitions.Count && context.Outstanding < PartitionsAtOnceMax)
+        while (_next < _partitions.Count && context.Outstanding < PartitionsAtOnceMax * _scale)
             Issue(context, _partitions[_next++], 0);
     }
 
     private void Issue(PlanContext context, int partition, ulong from) =>
-        _partitionOfPart.Add(ScanRequests.Issue(context, partition, from, RangeBudget, pattern: Pattern(context)), partition);
+        _partitionOfPart.Add(
+            ScanRequests.Issue(context, partition, from, RangeBudget / _scale, pattern: Pattern(context)), partition);
 }

@@ -1,4 +1,5 @@
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -11,6 +12,9 @@ namespace Torc.Commands.Keys;
 internal static class RandomKeyCommand
 {
     private const int RangeBudget = 16;
+
+    /// <summary>After this many empty partitions, a survey finds the ones that have keys.</summary>
+    private const int TurnsBeforeSurvey = 4;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -28,25 +32,37 @@ internal static class RandomKeyCommand
 
     private sealed class Plan : CommandPlan
     {
+        private IReadOnlyList<ushort> _partitions = [];
+        private PartitionSurvey? _survey;
         private int _place; // of the partition
 
         /// <summary>Turns to another partition; the first one is visited again at the end, from its beginning.</summary>
         private int _turns;
 
-        public override void Start(PlanContext context)
+        public override void Start(PlanContext context) => Search(context, context.Partitions);
+
+        private void Search(PlanContext context, IReadOnlyList<ushort> partitions)
         {
-            if (context.Partitions.Count == 0)
+            _partitions = partitions;
+            _turns = 0;
+            if (_partitions.Count == 0)
             {
                 AnswerNone(context);
                 return;
             }
             SeededRandom random = context.Session.Random;
-            _place = random.Below(context.Partitions.Count);
-            ScanRequests.Issue(context, context.Partitions[_place], random.Next(), RangeBudget);
+            _place = random.Below(_partitions.Count);
+            ScanRequests.Issue(context, _partitions[_place], random.Next(), RangeBudget);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
+            if (_survey is { IsDone: false })
+            {
+                if (_survey.Take(part, reply))
+                    Search(context, _survey.Occupied(context.Call.Keyspace, _partitions));
+                return;
+            }
             if (ReplyReader.IsError(reply))
             {
                 context.Reply.Write(reply);
@@ -74,15 +90,19 @@ internal static class RandomKeyCommand
 
         private void GoOn(PlanContext context, ulong end)
         {
-            int partitions = context.Partitions.Count;
+            int partitions = _partitions.Count;
             if (end == 0 && _turns++ == partitions)
             {
                 AnswerNone(context);
                 return;
             }
+            if (_turns == TurnsBeforeSurvey)
+                _survey ??= PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
+            if (_survey is { IsDone: false })
+                return;
             if (end == 0)
                 _place = (_place + 1) % partitions;
-            ScanRequests.Issue(context, context.Partitions[_place], end, RangeBudget);
+            ScanRequests.Issue(context, _partitions[_place], end, RangeBudget);
         }
 
         private static void AnswerNone(PlanContext context)

@@ -2,6 +2,7 @@ using System.Globalization;
 using Torc.Commands.Types;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -18,6 +19,9 @@ internal static class ScanCommand
 
     /// <summary>Partitions asked at once.</summary>
     private const int WindowMax = 32;
+
+    /// <summary>A call starts a survey when it has found less than one key in this many partitions.</summary>
+    private const int SparsePartitions = 7;
 
     /// <summary>A call over empty partitions ends here, with a cursor.</summary>
     private const int PartitionsPerCallMax = 1_024;
@@ -125,6 +129,7 @@ internal static class ScanCommand
         private readonly ByteWriter _keys = new();
         private PartReplies _window = null!;
         private IReadOnlyList<ushort> _partitions = [];
+        private PartitionSurvey? _survey;
         private KeyFilter _filter;
         private int _place; // of the partition to go on with
         private ulong _hash; // from which to go on in it
@@ -161,6 +166,12 @@ internal static class ScanCommand
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
+            if (_survey is { IsDone: false })
+            {
+                if (_survey.Take(part, reply))
+                    SkipEmptyPartitions(context, _survey);
+                return;
+            }
             if (ReplyReader.IsError(reply))
             {
                 context.Reply.Write(reply);
@@ -169,9 +180,21 @@ internal static class ScanCommand
                 return;
             }
             _window.Set(part - _firstPart, reply);
-            if (context.Outstanding > 0)
+            if (context.Outstanding > 0 || !TakeWindow(context))
                 return;
-            if (TakeWindow(context))
+            if (_hash == 0 && _partitionsDone >= (_visited + 1) * SparsePartitions)
+                _survey ??= PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
+            if (_survey is not { IsDone: false })
+                IssueWindow(context);
+        }
+
+        private void SkipEmptyPartitions(PlanContext context, PartitionSurvey survey)
+        {
+            _partitions = survey.Occupied(context.Call.Keyspace, _partitions.Skip(_place));
+            _place = 0;
+            if (_partitions.Count == 0)
+                Finish(context, 0);
+            else
                 IssueWindow(context);
         }
 

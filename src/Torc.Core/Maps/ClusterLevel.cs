@@ -162,6 +162,15 @@ public static class ClusterLevel
     /// <summary>From this level on one request can count the keys of several partitions.</summary>
     public const byte GroupedCounts = 9;
 
+    /// <summary>
+    /// A cluster that is formed at this level or later has more partitions by default, and gives consecutive ones to
+    /// the same first replica.
+    /// </summary>
+    public const byte ManyPartitions = 9;
+
+    /// <summary>From this level on scans and flushes can ask every shard which partitions are empty.</summary>
+    public const byte PartitionSurveys = 9;
+
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 

@@ -71,7 +71,7 @@ public sealed class Formation
         _heard = new Greeting?[nodes];
         _identities = new ulong[nodes];
         if (self.Id < nodes)
-            _identities[self.Id] = IdentityOf(self, settings.LevelMax);
+            _identities[self.Id] = IdentityOf(GreetWithoutMap());
     }
 
     public ClusterMap? Map { get; private set; }
@@ -91,10 +91,13 @@ public sealed class Formation
     public string Problem { get; private set; } = "";
 
     /// <summary>What to send to every other first node, on connecting and at each heartbeat until the cluster has formed.</summary>
-    public Greeting Greet() => new(_settingsDigest, _self, _settings.LevelMax, [.. _identities], Map);
+    public Greeting Greet() => GreetWithoutMap() with { Identities = [.. _identities], Map = Map };
 
     /// <summary>See <see cref="Greeting.OmitsMap"/>.</summary>
-    public Greeting GreetWithoutMap() => new(_settingsDigest, _self, _settings.LevelMax, [], null);
+    public Greeting GreetWithoutMap() => new(_settingsDigest, _self, _settings.LevelMax, [], null)
+    {
+        AllowsDefaultPartitions = _settings.AllowsDefaultPartitions,
+    };
 
     /// <summary>Makes the map at once when this node is the only first node. Call at start.</summary>
     public FormationOutcome Begin() => TryMake();
@@ -124,7 +127,7 @@ public sealed class Formation
             for (int id = 0; id < _identities.Length; id++)
                 _identities[id] = id == _self.Id ? _identities[id] : greeting.Identities[id];
         }
-        _identities[sender] = IdentityOf(greeting.Sender, greeting.Level);
+        _identities[sender] = IdentityOf(greeting);
         return TryMake();
     }
 
@@ -152,6 +155,8 @@ public sealed class Formation
         bool hasId = _self.Id != NodeInfo.NoId;
         if (AddressCorrection.Find(map, _self) is not { } listed || (listed.Birth != _self.Birth && listed.PeerAddress != _self.PeerAddress))
             return !hasId ? FormationOutcome.NotAMember : map.IsRemoved(_self.Id) ? Refuse() : FormationOutcome.ForeignCluster;
+        if (_settings.FindPartitionProblem(map) is { } problem)
+            return Report(problem);
         Map = map;
         return listed.Birth == _self.Birth ? FormationOutcome.Adopted : FormationOutcome.AdoptedAfterWipe;
     }
@@ -182,15 +187,25 @@ public sealed class Formation
                 return FormationOutcome.Waiting;
         }
         if (FindProblem(nodes, level) is { } problem)
-        {
-            bool isNew = Problem != problem;
-            Problem = problem;
-            return isNew ? FormationOutcome.Impossible : FormationOutcome.Waiting;
-        }
+            return Report(problem);
         Problem = "";
-        Map = Planner.Create(nodes, _settings.PartitionCount, _settings.Copies, _settings.Keyspaces, out IReadOnlyList<string> warnings, level);
+        Map = Planner.Create(
+            nodes, ChoosePartitions(), _settings.Copies, _settings.Keyspaces, out IReadOnlyList<string> warnings, level);
         Warnings = warnings;
         return FormationOutcome.Made;
+    }
+
+    /// <summary>All first nodes choose the same count, because the identities that they confirm cover it.</summary>
+    private int ChoosePartitions() =>
+        _settings.AllowsDefaultPartitions && _heard.All(static peer => peer is not { AllowsDefaultPartitions: false })
+            ? FormationSettings.DefaultPartitions
+            : _settings.PartitionCount ?? FormationSettings.LegacyPartitions;
+
+    private FormationOutcome Report(string problem)
+    {
+        bool isNew = Problem != problem;
+        Problem = problem;
+        return isNew ? FormationOutcome.Impossible : FormationOutcome.Waiting;
     }
 
     /// <summary>Why no map can be made of what the first nodes were told, or null.</summary>
@@ -209,11 +224,11 @@ public sealed class Formation
         + "Upgrade all nodes, or raise level-max.";
 
     /// <summary>Never 0, which stands for "not heard of".</summary>
-    private static ulong IdentityOf(NodeInfo node, byte level)
+    private static ulong IdentityOf(Greeting greeting)
     {
         using var bytes = new ByteWriter();
-        ClusterMapCodec.WriteNode(bytes, node);
-        bytes.WriteByte(level);
+        ClusterMapCodec.WriteNode(bytes, greeting.Sender);
+        bytes.WriteByte(greeting.EncodedLevel);
         return Math.Max(StableHash.Hash64(bytes.Written), 1);
     }
 }

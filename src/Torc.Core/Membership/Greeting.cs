@@ -10,6 +10,8 @@ namespace Torc.Core.Membership;
 /// | format 2 | settings digest  8 | sender, as in cluster map  | level  1 | identity count  2 | identities  8 each | map, a blob |
 /// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
 /// </code>
+/// The highest bit of the level is <see cref="AllowsDefaultPartitions"/>. Older versions read it as part of a level
+/// above their own, which does not change the level that they choose.
 /// </summary>
 /// <param name="SettingsDigest">Of the <see cref="FormationSettings"/> that the sender was told.</param>
 /// <param name="Sender">The sender as it wants to be in the map.</param>
@@ -19,6 +21,12 @@ namespace Torc.Core.Membership;
 public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level, IReadOnlyList<ulong> Identities, ClusterMap? Map)
 {
     private const byte Format = 2;
+    private const byte DefaultPartitionsFlag = 0x80;
+
+    /// <inheritdoc cref="FormationSettings.AllowsDefaultPartitions"/>
+    public bool AllowsDefaultPartitions { get; init; }
+
+    internal byte EncodedLevel => AllowsDefaultPartitions ? (byte)(Level | DefaultPartitionsFlag) : Level;
 
     /// <summary>The sender is a member of a large cluster, and sends its map only to the peers that need it.</summary>
     public bool OmitsMap => Map is null && Identities.Count == 0;
@@ -28,7 +36,7 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
         to.WriteByte(Format);
         to.WriteUInt64(SettingsDigest);
         ClusterMapCodec.WriteNode(to, Sender);
-        to.WriteByte(Level);
+        to.WriteByte(EncodedLevel);
         to.WriteUInt16((ushort)Identities.Count);
         foreach (ulong identity in Identities)
             to.WriteUInt64(identity);
@@ -46,7 +54,8 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
         ulong settingsDigest = from.ReadUInt64();
         if (!ClusterMapCodec.TryReadNode(ref from, out NodeInfo? sender))
             return false;
-        byte level = from.ReadByte();
+        byte encodedLevel = from.ReadByte();
+        var level = (byte)(encodedLevel & ~DefaultPartitionsFlag);
         int count = from.ReadUInt16();
         if (from.Failed || level < ClusterLevel.Oldest || count > ClusterMap.NodesMax)
             return false;
@@ -59,7 +68,10 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
         ClusterMap? map = null;
         if (!mapBytes.IsEmpty && !ClusterMap.TryDecode(mapBytes, out map))
             return false;
-        greeting = new Greeting(settingsDigest, sender, level, identities, map);
+        greeting = new Greeting(settingsDigest, sender, level, identities, map)
+        {
+            AllowsDefaultPartitions = encodedLevel != level,
+        };
         return true;
     }
 }

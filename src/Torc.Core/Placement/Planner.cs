@@ -5,6 +5,12 @@ namespace Torc.Core.Placement;
 /// <summary>Places replicas. Pure and deterministic: every node that plans from the same nodes makes the same map.</summary>
 public static class Planner
 {
+    /// <summary>
+    /// More partitions than this are sorted by their first two replicas. Cluster clients then see one slot range for
+    /// each node, and only a few more while a node is down.
+    /// </summary>
+    private const int InterleavedPartitionsMax = 256;
+
     /// <summary>The first map of a cluster, epoch 1.</summary>
     /// <param name="nodes">At least one, with distinct ids, in any order.</param>
     /// <param name="partitionCount">A power of two, at most <see cref="Slots.Count"/>.</param>
@@ -20,6 +26,8 @@ public static class Planner
         Check.That(PlacementPart.CopiesOf(parts) > 0);
         int[][] chosen = Choose(parts, partitionCount, level, out warnings);
         PreferenceOrder.Arrange(chosen, sorted.Length, level);
+        if (level >= ClusterLevel.ManyPartitions && partitionCount > InterleavedPartitionsMax)
+            chosen = [.. chosen.OrderBy(set => set[0]).ThenBy(set => set.ElementAtOrDefault(1))];
         var draft = new ClusterMapDraft
         {
             Level = level,

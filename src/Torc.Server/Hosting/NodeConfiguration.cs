@@ -88,7 +88,8 @@ internal static class NodeConfiguration
         };
         return new FormationSettings(
             [.. settings.FirstNodes.Addresses.Select(static address => address.ToString())],
-            settings.Get(SettingTable.Partitions), settings.Get(SettingTable.ReplicationFactor),
+            settings.IsDefault(SettingTable.Partitions) ? null : settings.Get(SettingTable.Partitions),
+            settings.Get(SettingTable.ReplicationFactor),
             [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => database with { Id = (byte)id })])
         {
             Name = settings.Get(SettingTable.ClusterName),

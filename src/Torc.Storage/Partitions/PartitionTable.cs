@@ -19,6 +19,8 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
 
     public long DirectoryBytes => buckets.MappedBytes;
 
+    public bool HasUsed(byte keyspace) => _byKeyspace[keyspace] is not null;
+
     public PartitionState? Get(byte keyspace, ushort partition)
     {
         PartitionState?[]? partitions = _byKeyspace[keyspace];

@@ -41,9 +41,9 @@ public sealed class LookTests(SharedCluster shared)
     {
         JsonElement[] partitions = [.. Json("ring", "--json").GetProperty("partitions").EnumerateArray()];
 
-        partitions.Length.ShouldBe(256);
+        partitions.Length.ShouldBe(1_024);
         partitions.ShouldAllBe(static partition => partition.GetProperty("replicas").GetArrayLength() == 3);
-        Torc("ring", "--partitions").ShouldContain("16320-16383");
+        Torc("ring", "--partitions").ShouldContain("16368-16383");
     }
 
     [SystemFact]

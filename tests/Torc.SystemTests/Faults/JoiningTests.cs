@@ -12,7 +12,7 @@ public sealed class JoiningTests
     public void A_node_with_seeds_says_what_it_waits_for_and_is_a_candidate_of_the_member_that_it_reached()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--cluster-secret=joining-tests-secret", "--partitions=16");
-        using TorcNode joiner = cluster.AddJoiner("--cluster-secret=joining-tests-secret", "--partitions=16");
+        using TorcNode joiner = cluster.AddJoiner("--cluster-secret=joining-tests-secret");
         joiner.Start();
         Wait.Until("the seeds to be linked", () => joiner.TryGet("/readyz") is (HttpStatusCode.ServiceUnavailable, string text) && text.Contains("waiting for torc join", StringComparison.Ordinal), null, () => joiner.Process.Errors);
 

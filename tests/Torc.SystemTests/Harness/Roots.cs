@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
@@ -6,14 +7,14 @@ namespace Torc.SystemTests.Harness;
 /// <summary>The Merkle roots that the nodes of a cluster tell.</summary>
 internal static class Roots
 {
-    private const int Partitions = 256;
-
     /// <summary>Until each partition has the same root on each of its replicas, and all of them tell it.</summary>
     internal static void WaitUntilEqual(TorcCluster cluster, int replicas = 3) => Wait.UntilHolds(() =>
     {
         ILookup<long, string?> roots = cluster.Nodes.SelectMany(Of).ToLookup(static root => root.Partition, static root => root.Root);
-        roots.Count.ShouldBe(Partitions);
-        Enumerable.Range(0, Partitions).Where(partition => roots[partition].Count() != replicas || roots[partition].Distinct().Count() != 1)
+        using JsonDocument ring = JsonDocument.Parse(cluster[0].Get("/v1/ring"));
+        int partitions = ring.RootElement.GetProperty("partitions").GetArrayLength();
+        roots.Count.ShouldBe(partitions);
+        Enumerable.Range(0, partitions).Where(partition => roots[partition].Count() != replicas || roots[partition].Distinct().Count() != 1)
             .ShouldBeEmpty("partitions whose replicas differ, or do not all tell a root");
     });
 

@@ -36,11 +36,11 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
         Wait.Until("some partitions are mapped", () => Running(other) is [var run] && run["partitions_done"]!.Integer >= 16);
         cluster[1].Kill();
         long done = Running(other).ShouldHaveSingleItem()["partitions_done"]!.Integer;
-        done.ShouldBeLessThan(256, "the node has to die in the middle");
+        done.ShouldBeLessThan(1_024, "the node has to die in the middle");
         other.Text("SET", "meanwhile", "served").ShouldBe("OK");
         Wait.Until("the run has ended", () => Running(other).Count == 0, TimeSpan.FromMinutes(5));
         client.ReadReply().ToString().ShouldBe(expected);
-        Figures.Report(output, $"map-reduce over {Scale.Rows} rows, a node killed after {done} of 256 partitions: {elapsed.Elapsed.TotalSeconds:0.0} s");
+        Figures.Report(output, $"map-reduce over {Scale.Rows} rows, a node killed after {done} of 1,024 partitions: {elapsed.Elapsed.TotalSeconds:0.0} s");
         EndEndlessRuns(cluster[0], client, other);
     }
 

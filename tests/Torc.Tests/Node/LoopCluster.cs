@@ -40,7 +40,7 @@ internal sealed class LoopCluster
     /// <param name="copies">Of each key, in each data centre.</param>
     /// <param name="order">The pipeline order of all databases.</param>
     public LoopCluster(
-        int nodes, int partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null, int dataCentres = 1,
+        int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null, int dataCentres = 1,
         bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest, StorageOptions? storage = null, string host = "127.0.0.1", int copies = 3,
         PipelineOrder order = PipelineOrder.Bulk)
     {
@@ -53,7 +53,7 @@ internal sealed class LoopCluster
         Options = options ?? new NodeOptions();
         DataCentres = dataCentres;
         _addresses = [.. Enumerable.Range(0, nodes).Select(i => $"127.0.0.1:{7001 + i}")];
-        Partitions = partitions;
+        PartitionsSetting = partitions;
         ShardCount = shards;
         Commands = commands ?? CommandFamilies.CreateTable();
         Surroundings = surroundings ?? new TestHost();
@@ -82,7 +82,9 @@ internal sealed class LoopCluster
     public int Copies { get; }
     public CommandTable Commands { get; }
     public INodeHost Surroundings { get; }
-    public int Partitions { get; }
+    public int Partitions => _nodes[0].Node.PartitionCount;
+    /// <summary>For the nodes that start from now on. Null leaves the setting out.</summary>
+    public int? PartitionsSetting { get; set; }
     /// <summary>Of nodes that start from now on.</summary>
     public int ShardCount { get; set; }
     public int DataCentres { get; }
@@ -105,7 +107,7 @@ internal sealed class LoopCluster
     public LoopNode this[int index] => _nodes[index];
 
     public FormationSettings Settings => new(
-        _addresses, Partitions, Copies * DataCentres,
+        _addresses, PartitionsSetting, Copies * DataCentres,
         [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id =>
             new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum, Sloppy)
             {
@@ -114,14 +116,15 @@ internal sealed class LoopCluster
     { LevelMax = LevelMax };
 
     /// <summary>What a node is told that joins the cluster.</summary>
-    public FormationSettings SettingsOfJoiner(int partitions) => new([], partitions, Copies, []) { Seeds = [_addresses[0]] };
+    public FormationSettings SettingsOfJoiner(int partitions) =>
+        new([], partitions == 0 ? PartitionsSetting : partitions, Copies, []) { Seeds = [_addresses[0]] };
 
     public string AddressOf(int node) => _moved.GetValueOrDefault(node) ?? (node < _addresses.Count ? _addresses[node] : $"127.0.0.1:{7001 + node}");
 
     /// <summary>Starts one more node, without id and map; gives its index.</summary>
     public int AddJoiner(ulong birth, int partitions = 0)
     {
-        _nodes.Add(new LoopNode(this, _nodes.Count, birth, map: null, partitions == 0 ? Partitions : partitions));
+        _nodes.Add(new LoopNode(this, _nodes.Count, birth, map: null, partitions));
         return _nodes.Count - 1;
     }
 

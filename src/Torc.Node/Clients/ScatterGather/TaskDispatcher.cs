@@ -37,6 +37,8 @@ internal sealed class TaskDispatcher(Shard shard)
             ListHotKeys(request, (byte)order.Subject);
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard, request));
+        else if (order.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
+            ShardSurvey.Answer(shard, request, order);
         else
             Run(request, order);
     }

@@ -35,6 +35,12 @@ public enum TaskPurpose : byte
 
     /// <summary>The hot keys of the whole node (<see cref="HotKeyListing"/>), in the place of a <see cref="TaskReply"/>. The order's subject says how many.</summary>
     HotKeys = 10,
+
+    /// <summary>The shard's partitions with live keys, for a scan. See <see cref="ShardSurvey"/>.</summary>
+    SurveyKeys = 11,
+
+    /// <summary>The shard's partitions with any records, for a flush.</summary>
+    SurveyRecords = 12,
 }
 
 /// <summary>
@@ -98,7 +104,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Partitions = ReadPartitions(ref from),
             Keys = from.TakeRest().ToArray(),
         };
-        return !from.Failed && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.HotKeys, MsLeft: >= 0 }
+        return !from.Failed && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.SurveyRecords, MsLeft: >= 0 }
             && !order.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

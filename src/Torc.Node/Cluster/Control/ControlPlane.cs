@@ -69,7 +69,7 @@ public sealed class ControlPlane
         _mesh = new PartialMesh(node, _reports, _linked, ClosingLinks, (peer, now) => _health!.IsUp(peer, now));
         SettingsDigest = settings.Digest();
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
-        _joiner = new Joiner(node.PartitionCount);
+        _joiner = new Joiner(settings);
         bool isRemoved = persisted is not null && persisted.NodeOf(self.Id) is null;
         _membership = isRemoved ? MembershipState.Removed : persisted is not null ? MembershipState.Member : self.Id == NodeInfo.NoId ? MembershipState.Joining : MembershipState.Forming;
         Initialize(self, persisted);
@@ -147,6 +147,11 @@ public sealed class ControlPlane
             BecomeRemoved(map, outbox);
             Refresh(now, outbox);
             return;
+        }
+        if (_node.PartitionCount != map.PartitionCount)
+        {
+            _node.AdoptPartitionCount(map.PartitionCount);
+            _reports.OnPartitionCountAdopted();
         }
         if (_self.Id != listed.Id)
             TakeId(listed.Id, map, outbox);

@@ -8,7 +8,7 @@ namespace Torc.Node.Cluster.Control;
 /// Runs on a node that is not a member yet. It asks members to admit the node (<see cref="Admissions"/> is their side),
 /// and examines their cluster maps until one lists the node.
 /// </summary>
-internal sealed class Joiner(int partitionCount)
+internal sealed class Joiner(FormationSettings settings)
 {
     /// <summary>The newest map that it was shown, or null.</summary>
     public ClusterMap? SeenMap { get; private set; }
@@ -16,10 +16,12 @@ internal sealed class Joiner(int partitionCount)
     /// <summary>Why it is not let in, as far as it was told; empty while it only waits.</summary>
     public string Problem { get; private set; } = "";
 
+    private bool CanJoin => SeenMap is null || settings.FindPartitionProblem(SeenMap) is null;
+
     /// <summary>Not while it is no use: an operator would let in what cannot become a member.</summary>
     public void Ask(NodeInfo self, PeerBuffer to)
     {
-        if (SeenMap is null || SeenMap.PartitionCount == partitionCount)
+        if (CanJoin)
             new JoinRequest(SeenMap?.Epoch ?? 0, self).Write(to);
     }
 
@@ -30,16 +32,15 @@ internal sealed class Joiner(int partitionCount)
             return null;
         if (SeenMap is null || map.Epoch > SeenMap.Epoch)
             SeenMap = map;
-        if (map.PartitionCount == partitionCount)
+        if (settings.FindPartitionProblem(map) is not { } problem)
             return greeting;
-        // Shards are made for a number of partitions, which is fixed for the cluster's life.
-        SetProblem($"the cluster has {map.PartitionCount} partitions and this node was started for {partitionCount}; start it with --partitions {map.PartitionCount}", from, outbox);
+        SetProblem(problem, from, outbox);
         return null;
     }
 
     public void OnAnswer(ushort from, in PeerMessage message, Outbox outbox)
     {
-        if (JoinAnswer.TryRead(message.Body, out JoinAnswer? answer) && (SeenMap is null || SeenMap.PartitionCount == partitionCount))
+        if (JoinAnswer.TryRead(message.Body, out JoinAnswer? answer) && CanJoin)
             SetProblem(answer.Status == JoinStatus.Refused ? answer.Reason : "", from, outbox);
     }
 

@@ -21,9 +21,17 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     private readonly HashSet<ushort> _stopping = []; // over the present link
     private readonly Dictionary<ushort, NodeInfo> _greeted = [];
     private readonly HashSet<ushort> _linked = []; // those whose greeting came over a link that is open
-    private readonly ushort[] _allPartitions = [.. node.AllPartitions];
+    private ushort[] _allPartitions = [.. node.AllPartitions];
 
     private NodeInfo Self => node.Identity.Self;
+
+    /// <summary>Drops the flags of partitions that do not exist, which peers without a map have reported.</summary>
+    public void OnPartitionCountAdopted()
+    {
+        _allPartitions = [.. node.AllPartitions];
+        foreach (ushort peer in _incomplete.Keys.ToArray())
+            _incomplete[peer] = [.. _incomplete[peer].Take(node.PartitionCount)];
+    }
 
     public void Greeted(NodeInfo sender)
     {

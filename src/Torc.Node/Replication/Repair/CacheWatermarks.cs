@@ -50,7 +50,9 @@ internal sealed class CacheWatermarks(Shard shard)
         if (!shard.Store.Cache.Evicts)
             return;
         bool isShort = Takes(RaisedOneIn);
-        for (int looked = 0; looked < Math.Min(PartitionsPerTickMax, map.PartitionCount) && attempts.InProgress < AttemptsMax; looked++)
+        int scale = isShort ? map.PartitionScale : 1;
+        int lookedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
+        for (int looked = 0; looked < lookedMax && attempts.InProgress < AttemptsMax * scale; looked++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;

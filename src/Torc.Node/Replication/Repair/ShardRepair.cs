@@ -45,10 +45,11 @@ internal sealed class ShardRepair
         _builder.Awaited = CatchUp.AwaitsTrees;
         _builder.Run();
         _shard.Store.MaySalvage = _shard.Store.HasDamage && IsHeldByOthers();
+        int keyspaces = RowTrees.UsedKeyspaces(_shard.Store);
         for (int count = 0; count < RootsPerTick * scale; count++)
         {
             _nextRoot = (_nextRoot + 1) % _shard.ClusterPartitionCount;
-            Publish((ushort)_nextRoot);
+            Publish((ushort)_nextRoot, keyspaces);
         }
     }
 
@@ -91,13 +92,13 @@ internal sealed class ShardRepair
         return true;
     }
 
-    private void Publish(ushort partition)
+    private void Publish(ushort partition, int keyspaces)
     {
         bool hasRoot = _shard.Trees.IsOn && _shard.IsReplicaOf(partition);
         ulong combined = 0;
-        for (int index = 0; hasRoot && index < RowTrees.Keyspaces; index++)
+        for (; hasRoot && keyspaces != 0; keyspaces &= keyspaces - 1)
         {
-            byte keyspace = RowTrees.KeyspaceAt(index);
+            byte keyspace = RowTrees.KeyspaceAt(int.TrailingZeroCount(keyspaces));
             hasRoot = _shard.Trees.TryGetTree(keyspace, partition, out MerkleTree? tree);
             if (tree is { Root: not 0 })
                 combined ^= StableHash.Combine(keyspace, tree.Root);

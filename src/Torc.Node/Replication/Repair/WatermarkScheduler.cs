@@ -101,7 +101,8 @@ internal sealed class WatermarkScheduler(Shard shard)
             _notBeforeMicros = new long[map.PartitionCount];
         NoteShortage();
         _cache.Run(this, map);
-        int attemptsMax = IsSpaceShort ? AttemptsWhenFullMax : 1;
+        int startsLeft = map.PartitionScale;
+        int attemptsMax = (IsSpaceShort ? AttemptsWhenFullMax : 1) * map.PartitionScale;
         int lookedMax = Math.Min(PartitionsPerTickMax, map.PartitionCount);
         for (int looked = 0; _inProgress.Count < attemptsMax && looked < lookedMax; looked++)
         {
@@ -113,7 +114,8 @@ internal sealed class WatermarkScheduler(Shard shard)
                 continue;
             WatermarkAttemptKind kind = gone is [] ? WatermarkAttemptKind.Ordinary : WatermarkAttemptKind.DrainHints;
             Begin(partition, AgeMs(partition), gone, kind);
-            return;
+            if (--startsLeft == 0)
+                return;
         }
     }
 

@@ -47,15 +47,20 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         int budget = shard.Options.ExpiryRecordsPerTickMax;
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
         int lookedMax = Math.Min(places, PlacesPerTickMax * shard.View.Map.PartitionScale);
-        for (int looked = 0; looked < lookedMax && budget > 0; looked++)
+        int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.Keyspaces); // the last bit ends a partition
+        for (int looked = 0; looked < lookedMax && budget > 0;)
         {
             if (Outstanding >= shard.Options.ExpiriesOutstandingMax)
                 return;
             var partition = (ushort)(_position / RowTrees.Keyspaces);
             byte keyspace = RowTrees.KeyspaceAt(_position % RowTrees.Keyspaces);
-            budget -= LookAt(keyspace, partition, budget);
-            if (_from == 0 && ++_position == places)
-                _position = 0;
+            int unused = int.TrailingZeroCount(used >> (_position % RowTrees.Keyspaces));
+            if (unused == 0)
+                budget -= LookAt(keyspace, partition, budget);
+            int passed = Math.Clamp(unused, 1, lookedMax - looked);
+            looked += passed;
+            if (_from == 0)
+                _position = (_position + passed) % places;
         }
     }
 

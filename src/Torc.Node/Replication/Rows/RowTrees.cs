@@ -43,6 +43,15 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     public static byte KeyspaceAt(int index) => index == KeyspaceSettings.UserKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
 
+    /// <summary>One bit for each index of <see cref="KeyspaceAt"/> whose keyspace may have records.</summary>
+    public static int UsedKeyspaces(ShardStore store)
+    {
+        int used = 0;
+        for (int index = 0; index < Keyspaces; index++)
+            used |= store.HasUsed(KeyspaceAt(index)) ? 1 << index : 0;
+        return used;
+    }
+
     public bool IsOn { get; private set; }
 
     public void Switch(bool isOn)

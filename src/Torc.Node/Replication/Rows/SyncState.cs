@@ -139,7 +139,7 @@ internal sealed class SyncState : IResumable
             return;
         }
         using var row = new ByteWriter();
-        Encode(row, _durability, Flags, Runs, _isAdvertised);
+        Encode(row, _durability, Flags.AsSpan(0, shard.ClusterPartitionCount), Runs, _isAdvertised);
         _unsaved = _store.PutOwn(Key, row.Written) != PutOutcome.Done;
         shard.Outbox.Observe(_store.AppendedOffset);
         if (!_unsaved && _isAdvertised && _runsEndOffset == long.MaxValue)
@@ -175,7 +175,8 @@ internal sealed class SyncState : IResumable
         return true;
     }
 
-    private static void Encode(ByteWriter row, Durability durability, bool[] flags, LogRuns runs, bool isAdvertised)
+    private static void Encode(
+        ByteWriter row, Durability durability, ReadOnlySpan<bool> flags, LogRuns runs, bool isAdvertised)
     {
         row.WriteByte(FormatVersion);
         row.WriteByte((byte)durability);

@@ -115,7 +115,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
 
     private bool TryBegin(ushort partition, byte keyspace)
     {
-        if (!shard.IsMemberOf(partition) || !shard.Trees.NeedsBuild(keyspace, partition))
+        if (!shard.Trees.NeedsBuild(keyspace, partition) || !shard.IsMemberOf(partition))
             return false;
         Begin(partition, keyspace, readsAgain: false);
         return true;

@@ -207,6 +207,8 @@ internal static class ServerProcess
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            // The URL of a prefix watch can hold a revision, which has up to ten bytes for each partition.
+            kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize;
             kestrel.Limits.KeepAliveTimeout = HttpPatience;
             kestrel.Limits.RequestHeadersTimeout = HttpPatience;
             foreach (HttpEndPoint endpoint in ports.ForHttp())

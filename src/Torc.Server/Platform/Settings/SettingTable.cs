@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Node;
 using Torc.Node.Replication.Notifications;
 using Torc.Server.Platform.Logging;
@@ -118,9 +119,10 @@ public static class SettingTable
         + "with weight 100.")
         with
     { HowToChange = "the cluster has stored the weight since the node joined; change it with 'torc weight'" };
-    public static readonly Setting<int> Partitions = Number(Cluster, "partitions", 256, 1, PartitionsMax,
-        ", a power of two",
-        "Number of partitions. It is fixed when the cluster is created, and must be the same on all first nodes.")
+    public static readonly Setting<int> Partitions = Number(Cluster, "partitions", FormationSettings.DefaultPartitions,
+        1, PartitionsMax, ", a power of two",
+        "Number of partitions. It is fixed when the cluster is created. Set it on all first nodes or on none; nodes "
+        + "that join later do not need it. A cluster that is created below cluster level 9 gets 256 by default.")
         with
     { HowToChange = ClusterMade };
     public static readonly Setting<ReplicationFactor> ReplicationFactor = Copies(Cluster, "replication-factor", "3",

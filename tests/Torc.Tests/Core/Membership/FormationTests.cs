@@ -16,6 +16,26 @@ public sealed class FormationTests
         alone.Begin().ShouldBe(FormationOutcome.Waiting);
     }
 
+    [Theory]
+    [InlineData(null, ClusterLevel.Newest, 1_024)]
+    [InlineData(null, ClusterLevel.ManyPartitions - 1, 256)]
+    [InlineData(256, ClusterLevel.Newest, 256)]
+    public void The_default_partition_count_needs_all_first_nodes(int? peerSetting, byte peerLevel, int expected)
+    {
+        Formation one = Fresh(Settings(2) with { PartitionCount = null }, 0, 1);
+        Formation two = Fresh(Settings(2) with { PartitionCount = peerSetting, LevelMax = peerLevel }, 1, 2);
+
+        for (int round = 0; round < 2; round++)
+        {
+            Greeting crossing = one.Greet();
+            one.Hear(two.Greet());
+            two.Hear(crossing);
+        }
+
+        one.Map!.PartitionCount.ShouldBe(expected);
+        two.Map!.Bytes().ShouldBe(one.Map.Bytes());
+    }
+
     [Fact]
     public void Nodes_make_the_same_map_once_all_have_heard_of_all()
     {

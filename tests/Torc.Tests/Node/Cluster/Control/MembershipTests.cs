@@ -147,6 +147,7 @@ public class MembershipTests
     {
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 2);
         cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
+        cluster.PartitionsSetting = null;
         int joiner = cluster.AddJoiner(birth: 4711);
         cluster[joiner].Node.Control.Targets.ShouldBe([new LinkTarget(null, cluster.AddressOf(0))]);
         cluster.LinkGuest(joiner, 0);

@@ -8,17 +8,16 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// <summary>What a small cluster pays for many partitions, in virtual time and in bytes between nodes.</summary>
 public sealed class ManyPartitionsTests(ITestOutputHelper output)
 {
-    private const int Few = 256, Many = 2_048, Keys = 500;
+    private const int Few = 256, Many = 1_024, Keys = 500;
 
     [Fact]
-    public void Eight_times_the_partitions_do_not_slow_down_single_keys_or_background_work()
+    public void Four_times_the_partitions_do_not_slow_down_single_keys_or_background_work()
     {
         Dictionary<string, long> few = Measure(Few), many = Measure(Many);
         foreach (string cost in few.Keys)
             output.WriteLine($"{cost}: {few[cost]} with {Few} partitions, {many[cost]} with {Many}");
 
-        string[] flat =
-            ["SET bytes", "GET bytes", "DBSIZE bytes", "INFO bytes", "catch-up ms", "expiry ms", "leave ms"];
+        string[] flat = [.. few.Keys.Except(["KEYS bytes", "FLUSHDB bytes"])];
         flat.Where(cost => many[cost] > few[cost] * 3 / 2).ShouldBeEmpty();
     }
 
@@ -44,6 +43,14 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Each_node_of_a_new_cluster_has_one_slot_range()
+    {
+        var cluster = new LoopCluster(3, Many);
+
+        cluster[0].Node.Topology.At(cluster.Now)!.Ranges.Count.ShouldBe(3);
+    }
+
+    [Fact]
     public void Info_reports_how_many_partitions_it_could_not_count()
     {
         var cluster = new LoopCluster(2, partitions: 512, copies: 1);
@@ -63,10 +70,17 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs with TORC_NIGHTLY=1");
         const long Micros = 10_000_000;
-        RunSettings settings = RunPlan.Draw(seed, Micros, changes: true).Settings with { Partitions = 1_024 };
+        RunSettings drawn = RunPlan.Draw(seed, Micros, changes: true).Settings;
+        RunSettings settings = drawn with
+        {
+            Partitions = Many,
+            OmitsPartitions = true,
+            Workload = drawn.Workload with { FlushingShare = 1, FlushShare = 0.005 },
+        };
 
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, Micros));
 
+        output.WriteLine($"{result.Flushes} flushes");
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
     }
 
@@ -94,6 +108,10 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         SetAll(cluster, "PX", "1");
         costs["expiry ms"] = MsUntil(cluster, () => cluster[0].LiveRecords() == 0);
         costs["FLUSHDB bytes"] = BytesOf(cluster, () => cluster[0].Call("FLUSHDB").ShouldBe("+OK"));
+        for (int key = 0; key < 10; key++)
+            cluster[0].Call("SET", $"key{key}", "v");
+        foreach (string command in (string[])["KEYS *", "SCAN 0 COUNT 100", "FLUSHALL", "RANDOMKEY"])
+            costs[$"{command} bytes with few keys"] = BytesOf(cluster, () => cluster[0].Call(command.Split(' ')));
         return costs;
     }
 

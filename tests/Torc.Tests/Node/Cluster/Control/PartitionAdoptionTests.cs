@@ -1,0 +1,38 @@
+using Torc.Core.Maps;
+
+namespace Torc.Tests.Node.Cluster.Control;
+
+/// <summary>A node without the <c>partitions</c> setting takes the count from its first map.</summary>
+public sealed class PartitionAdoptionTests
+{
+    [Theory]
+    [InlineData(256, ClusterLevel.Newest, 256)]
+    [InlineData(null, ClusterLevel.ManyPartitions - 1, 256)]
+    [InlineData(null, ClusterLevel.Newest, 1_024)]
+    public void A_wiped_first_node_gets_its_data_back(int? setting, byte level, int expected)
+    {
+        var cluster = new LoopCluster(3, setting, levelMax: level) { PartitionsSetting = null };
+        cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
+
+        cluster.Kill(1);
+        cluster.RestartEmpty(1, wiped: true);
+        cluster.Elapse(3_000);
+
+        cluster[1].Node.PartitionCount.ShouldBe(expected);
+        cluster[1].Node.AllPartitions.Count(partition => cluster[1].Node.IsCompleteHere(partition)).ShouldBe(expected);
+        cluster[1].LiveRecords().ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_wiped_first_node_with_another_count_is_told_what_to_do()
+    {
+        var cluster = new LoopCluster(2, partitions: null) { PartitionsSetting = 256 };
+
+        cluster.Kill(1);
+        cluster.RestartEmpty(1, wiped: true);
+        cluster.Elapse(1_000);
+
+        cluster[1].Node.View.IsFormed.ShouldBeFalse();
+        cluster[1].Node.Control.FormationProblem.ShouldContain("start it with --partitions 1024");
+    }
+}
