@@ -190,7 +190,8 @@ public sealed class Formation
             return Report(problem);
         Problem = "";
         Map = Planner.Create(
-            nodes, ChoosePartitions(), _settings.Copies, _settings.Keyspaces, out IReadOnlyList<string> warnings, level);
+            nodes, ChoosePartitions(), _settings.Copies, _settings.Keyspaces,
+            out IReadOnlyList<string> warnings, level);
         Warnings = warnings;
         return FormationOutcome.Made;
     }

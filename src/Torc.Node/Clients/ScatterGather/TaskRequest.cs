@@ -104,7 +104,8 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Partitions = ReadPartitions(ref from),
             Keys = from.TakeRest().ToArray(),
         };
-        return !from.Failed && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.SurveyRecords, MsLeft: >= 0 }
+        return !from.Failed
+            && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.SurveyRecords, MsLeft: >= 0 }
             && !order.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

@@ -45,7 +45,8 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         if (_isParked || (!_isWalking && !TryBeginWalk()))
             return;
         _bytesLeft = shard.Options.HintReplayBytesPerTickMax;
-        for (int scans = 0; scans < ScansPerTickMax && _isWalking && !_isParked && HasRoom; scans++)
+        int scansMax = ScansPerTickMax * Map.PartitionScale;
+        for (int scans = 0; scans < scansMax && _isWalking && !_isParked && HasRoom; scans++)
             ScanNext();
     }
 

@@ -66,8 +66,16 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
             _isSweeping = false;
     }
 
-    /// <summary>Called each tick.</summary>
+    /// <summary>Called each tick. A node with many partitions passes several small ones at a time.</summary>
     public void Run()
+    {
+        int stepsLeft = shard.View.Map!.PartitionScale;
+        do
+            Step();
+        while (--stepsLeft > 0 && _from == 0);
+    }
+
+    private void Step()
     {
         if (_isParked || (!_isSweeping && !TryBeginNext()))
             return;
@@ -84,7 +92,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
         _isParked = false;
         _finished = finished;
         if (finished is not null && shard.Store.Cache.Evicts && shard.View.Refusal is null)
-            Run(); // by the next tick other records of the range would have left memory
+            Step(); // by the next tick other records of the range would have left memory
     }
 
     public void Visit(in RecordView record)

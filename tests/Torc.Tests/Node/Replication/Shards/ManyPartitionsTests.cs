@@ -43,6 +43,23 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Tombstones_are_collected_about_as_fast()
+    {
+        long few = CollectionMs(Few), many = CollectionMs(Many);
+
+        output.WriteLine($"tombstone ms: {few} with {Few} partitions, {many} with {Many}");
+        many.ShouldBeLessThan(few * 3 / 2);
+
+        static long CollectionMs(int partitions)
+        {
+            var cluster = new LoopCluster(2, partitions, shards: 1, options: new() { TombstoneAgeMs = 4_000 });
+            SetAll(cluster);
+            CallForAll(cluster, static key => ["DEL", key], ":1");
+            return MsUntil(cluster, () => cluster[0].Node.Shards[0].Tombstones.Collected == Keys);
+        }
+    }
+
+    [Fact]
     public void Each_node_of_a_new_cluster_has_one_slot_range()
     {
         var cluster = new LoopCluster(3, Many);
