@@ -17,12 +17,14 @@ internal readonly record struct CarriedWrite(ulong Operation, Version Version)
             PeerMessageKind.Write => WriteMessage.TryRead(message.Body, out write),
             PeerMessageKind.Follow => WriteMessage.TryRead(FollowMessage.WriteBodyOf(message.Body), out write),
             PeerMessageKind.Proposal => WriteMessage.TryRead(ProposalMessage.WriteBodyOf(message.Body), out write),
-            PeerMessageKind.Edit => EditMessage.TryRead(message.Body, out edit),
+            PeerMessageKind.Edit or PeerMessageKind.EditProposal => EditMessage.TryRead(message.Body, out edit),
             PeerMessageKind.Relay => RelayMessage.TryRead(message.Body, out RelayMessage relay) && WriteMessage.TryRead(relay.WriteBody, out write),
             PeerMessageKind.PassedWrite => PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed) && WriteMessage.TryRead(passed.WriteBody, out write),
             _ => false,
         };
-        carried = message.Kind == PeerMessageKind.Edit ? new CarriedWrite(edit.Operation, edit.Version) : new CarriedWrite(write.Operation, write.Delta.MaxVersion);
+        carried = message.Kind is PeerMessageKind.Edit or PeerMessageKind.EditProposal
+            ? new CarriedWrite(edit.Operation, edit.Version)
+            : new CarriedWrite(write.Operation, write.Delta.MaxVersion);
         return isWrite;
     }
 }

@@ -1,3 +1,6 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
@@ -6,8 +9,10 @@ namespace Torc.Node.Cluster.Messages;
 /// <see cref="Difference"/>. A replica that has a different previous row answers <see cref="WriteStatus.NeedsWhole"/>.
 /// </summary>
 /// <remarks>
-/// Flag 1 means that the checksum is a <see cref="Torc.Core.Cells.Large.LargeRow.Checksum"/>. Flag 2 means that the
+/// Flag 1 means that the checksum is a <see cref="LargeRow.Checksum"/>. Flag 2 means that the
 /// replicas have promised this write, so it builds on the row that a quorum has, whichever node wrote that row.
+/// A <see cref="PeerMessageKind.EditProposal"/> has the same body, and is answered like a
+/// <see cref="ProposalMessage"/>.
 /// </remarks>
 public readonly ref struct EditMessage
 {
@@ -37,19 +42,43 @@ public readonly ref struct EditMessage
 
     public ReadOnlySpan<byte> Difference { get; private init; }
 
+    /// <summary>An edit of a large row, for <see cref="TryApplyTo"/> on the node that has computed it.</summary>
+    public static EditMessage OfLargeRow(Version version, ReadOnlySpan<byte> difference, Version last, uint checksum) =>
+        new() { Flags = Large, Version = version, Difference = difference, Last = last, LastChecksum = checksum };
+
     /// <summary>The write message in it.</summary>
     public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < HeadBytes ? default : body[HeadBytes..];
 
     public static void WriteTo(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> difference, Version last, uint lastChecksum,
-        bool isLarge = false, bool isPromised = false)
+        bool isLarge = false, bool isPromised = false, PeerMessageKind kind = PeerMessageKind.Edit)
     {
-        ByteWriter body = to.Begin(PeerMessageKind.Edit, partition);
+        ByteWriter body = to.Begin(kind, partition);
         body.WriteByte((byte)((isLarge ? Large : 0) | (isPromised ? Promised : 0)));
         body.WriteUInt32(lastChecksum);
         body.WriteVersion(last);
         WriteMessage.WriteBody(body, operation, keyspace, key, version, difference);
         to.End();
+    }
+
+    /// <summary>Computes the edited row. Returns false if the given row differs from the sender's.</summary>
+    public bool TryApplyTo(scoped in RowView row, ByteWriter scratch, out RowView edited)
+    {
+        edited = default;
+        if (row.MaxVersion != Last)
+            return false;
+        uint checksum = IsLarge ? LargeRow.ChecksumOf(row) : Crc32C.Compute(row.Encoded);
+        bool isUnchecked = IsLarge && row.HasValue
+            && (checksum == LargeRow.NoChecksum || LastChecksum == LargeRow.NoChecksum);
+        if (checksum != LastChecksum && !isUnchecked)
+            return false;
+        if (row.Large is LargeRow large && large.TryEdit(Version, Difference, out edited))
+            return true;
+        if (row.IsChunked || !Base.Difference.TryApply(row.Encoded, Difference, scratch)
+            || !RowView.TryDecode(Version, scratch.Written, out edited))
+            return false;
+        // The edit that orders a hash only sets a flag, so it needs a journal.
+        return !IsLarge || !NameOrder.IsFlagged(edited.Kind, edited.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out EditMessage message)

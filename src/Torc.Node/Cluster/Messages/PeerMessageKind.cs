@@ -57,6 +57,8 @@ public enum PeerMessageKind : byte
     Floor = 44,
     FloorReply = 45,
 
+    EditProposal = 46,
+
     Interest = 48,
     InterestHeard = 49,
     Publication = 50,

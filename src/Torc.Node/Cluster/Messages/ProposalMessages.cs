@@ -72,13 +72,14 @@ public readonly ref struct ProposalRefusal
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    public static void Write(PeerBuffer to, ushort partition, in WriteMessage refused)
+    public static void Write(
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version proposed)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ProposalRefusal, partition);
-        body.WriteUInt64(refused.Operation);
-        body.WriteByte(refused.Keyspace);
-        body.WriteVersion(refused.Delta.MaxVersion);
-        body.WriteBlob(refused.Key);
+        body.WriteUInt64(operation);
+        body.WriteByte(keyspace);
+        body.WriteVersion(proposed);
+        body.WriteBlob(key);
         to.End();
     }
 

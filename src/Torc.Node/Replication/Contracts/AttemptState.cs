@@ -38,6 +38,12 @@ internal sealed class AttemptState
     /// </summary>
     public bool IsUpgraded { get; set; }
 
+    /// <summary>This coordinator must not start another one-round attempt of the forwarded command.</summary>
+    public bool IsPastOneRound { get; set; }
+
+    /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
+    public bool IsCounted { get; set; }
+
     public List<ulong> Repeated { get; } = [];
 
     /// <summary>Work for a shard of this node, in place of a command.</summary>
@@ -48,6 +54,8 @@ internal sealed class AttemptState
         SupersededVersion = Version.None;
         SupersededReply = [];
         IsUnwrittenHedge = false;
+        IsPastOneRound = false;
+        IsCounted = false;
         MayBeApplied = IsUpgraded = IsSupersededLocally = WasForwarded = false;
         Work = null;
         FirstUnsettled = InProgressNumber = 0;

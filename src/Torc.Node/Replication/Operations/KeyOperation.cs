@@ -154,11 +154,12 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>Enters the key's queue, and starts at once if no operation is ahead.</summary>
     /// <param name="request">The request to run.</param>
     /// <param name="isNext">Go to the front of the queue, to take over from the key's holder.</param>
-    public void Begin(Request request, bool isNext = false)
+    /// <param name="read">A disk read of the key from <see cref="EndForSuccessor"/>.</param>
+    public void Begin(Request request, bool isNext = false, ColdRead? read = null)
     {
         Check.That(IsReusable);
         IsPooled = IsEnded = false;
-        CompletedRead = null;
+        CompletedRead = read;
         _faults = default;
         _hasReadAhead = false;
         Request = request;
@@ -399,6 +400,15 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     {
         Shard.Route(Request); // before End, which starts the requests behind it
         End();
+    }
+
+    /// <summary>Ends without a reply, and returns the disk read, which the request's next operation will own.</summary>
+    protected ColdRead? EndForSuccessor()
+    {
+        ColdRead? read = CompletedRead;
+        CompletedRead = null;
+        End();
+        return read;
     }
 
     protected void End()

@@ -1,5 +1,4 @@
 using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
@@ -55,7 +54,8 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
             PeerMessageKind.Follow => TryFollow(from, message, finished),
-            PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard, from, message),
+            PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard, from, message, finished),
+            PeerMessageKind.EditProposal => ProposalAcceptor.TryHandleEdit(shard, from, message, finished),
             PeerMessageKind.Edit => TryEdit(from, message, finished),
             PeerMessageKind.Promise => TryPromise(from, message, finished),
             PeerMessageKind.ChangeSet => _batchRequests.TryHandle(from, message, finished),
@@ -112,7 +112,8 @@ internal sealed class ReplicaRequests(Shard shard)
             return shard.Locks.WaitToWrite(gateKey);
         }
         // A proposal does not wait, because a refusal tells its coordinator for certain that nothing was applied.
-        if (message.Kind == PeerMessageKind.Proposal || !TryKeyOf(message, out RecordKey key, out _))
+        if (message.Kind is PeerMessageKind.Proposal or PeerMessageKind.EditProposal
+            || !TryKeyOf(message, out RecordKey key, out _))
             return null;
         if (message.Kind != PeerMessageKind.Read)
             return shard.Locks.WaitToWrite(Promises.GateOf(key));
@@ -139,7 +140,8 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Follow => WriteMessage.TryReadKey(FollowMessage.WriteBodyOf(message.Body), out keyspace, out name),
             PeerMessageKind.Proposal =>
                 WriteMessage.TryReadKey(ProposalMessage.WriteBodyOf(message.Body), out keyspace, out name),
-            PeerMessageKind.Edit => WriteMessage.TryReadKey(EditMessage.WriteBodyOf(message.Body), out keyspace, out name),
+            PeerMessageKind.Edit or PeerMessageKind.EditProposal =>
+                WriteMessage.TryReadKey(EditMessage.WriteBodyOf(message.Body), out keyspace, out name),
             _ => false,
         };
         use = known && message.Kind != PeerMessageKind.Read ? RecordUse.Change : RecordUse.Read;
@@ -238,7 +240,7 @@ internal sealed class ReplicaRequests(Shard shard)
         else if (row.Large is not null && row.MaxVersion == edit.Version)
             // A repair came first.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
-        else if (row.MaxVersion == edit.Last && TryEdit(row, edit, out RowView delta))
+        else if (edit.TryApplyTo(row, _edited, out RowView delta))
             AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Place, shard.Outbox));
         else if (!TryWaitForChunks(from, message, key))
             AskForFullRow(from, message, edit, row.MaxVersion);
@@ -293,24 +295,6 @@ internal sealed class ReplicaRequests(Shard shard)
         if (found == FindOutcome.Found && (row.IsChunked || !read.WantsData))
             SendRow(from, key, row);
         return true;
-    }
-
-    /// <summary>Applies an edit to the local row. Returns false if that row differs from the sender's.</summary>
-    private bool TryEdit(in RowView row, in EditMessage edit, out RowView delta)
-    {
-        delta = default;
-        uint checksum = edit.IsLarge ? LargeRow.ChecksumOf(row) : Crc32C.Compute(row.Encoded);
-        bool isUnchecked = edit.IsLarge && row.HasValue && (checksum == LargeRow.NoChecksum || edit.LastChecksum == LargeRow.NoChecksum);
-        if (checksum != edit.LastChecksum && !isUnchecked)
-            return false;
-        if (row.Large is LargeRow large && large.TryEdit(edit.Version, edit.Difference, out delta))
-            return true;
-        if (row.IsChunked || !Difference.TryApply(row.Encoded, edit.Difference, _edited)
-            || !RowView.TryDecode(edit.Version, _edited.Written, out delta))
-            return false;
-        // The edit that orders a hash only sets a flag, so it needs a journal.
-        return !edit.IsLarge || !NameOrder.IsFlagged(delta.Kind, delta.Value)
-            || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 
     private void AnswerApplied(ushort from, in PeerMessage message, ulong operation, in ApplyResult applied)

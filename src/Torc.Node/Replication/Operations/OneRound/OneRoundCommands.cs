@@ -34,7 +34,7 @@ internal sealed class OneRoundCommands(Shard shard)
     private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
     private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 
-    /// <summary>The limit for a key and its row together.</summary>
+    /// <summary>The limit for a key and its row together, except after <see cref="CanTakeOver"/>.</summary>
     public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
 
     /// <summary>A scratch buffer for the request IDs of a new row.</summary>
@@ -71,27 +71,50 @@ internal sealed class OneRoundCommands(Shard shard)
     /// <remarks>A request that has an ID may have been applied, and only a quorum can tell.</remarks>
     public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
 
-    /// <summary>
-    /// Starts the first attempt of a forwarded command. Its sender must have no earlier command on the key in flight,
-    /// whose reply this one could overtake. A replica forwards only the commands that do not suit one round.
-    /// </summary>
+    /// <summary>Starts a forwarded command, which falls back at once unless its row is small and in memory.</summary>
     public bool TryStartForwarded(Request request) =>
+        IsFirstFromNonReplica(request) && !request.Attempt.IsPastOneRound && TryBegin(request);
+
+    /// <summary>
+    /// Whether a forwarded command can be proposed, whatever the size of its row. The general protocol asks this after
+    /// it has loaded the row and found that it cannot skip the read. It keeps a busy key, because it can batch.
+    /// </summary>
+    public bool CanTakeOver(KeyOperation holder, in RowView row) =>
+        RowBytesMax > 0
+        && shard.Gate.WaitersOf(holder.GateKey).Count == 0
+        && row.MaxVersion.Stamp < holder.Request.RequestId.Number
+        && shard.Promises.Of(holder.RecordKey).IsNone
+        && CanProposeForwarded(holder.Request);
+
+    public bool CanProposeForwarded(Request request) => IsFirstFromNonReplica(request) && IsEligible(request);
+
+    /// <summary>
+    /// Whether this is a command's first attempt. Its sender must have no earlier command on the key in flight, whose
+    /// reply this one could overtake. A replica forwards only the commands that do not suit one round.
+    /// </summary>
+    private bool IsFirstFromNonReplica(Request request) =>
         shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
         && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
         && !request.Spec.Has(CommandFlags.Internal)
         && !map.IsReplica(request.Partition, request.OriginNode)
         && request.Attempt.FirstUnsettled >= request.RequestId.Number
-        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs) < ForwardedAgeMsMax
-        && TryBegin(request);
+        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs) < ForwardedAgeMsMax;
 
     private bool TryBegin(Request request)
     {
-        if (shard.Gate.HolderOf(request.GateKey) is not null || !IsEligible(request))
+        if (shard.Gate.HolderOf(request.GateKey) is not null || request.Arguments.ArgumentBytes > RowBytesMax
+            || !IsEligible(request))
             return false;
-        OneRoundOperation operation = shard.Pool.TakeOneRound();
-        operation.Begin(request);
-        shard.Pool.Return(operation);
+        Begin(request, read: null);
         return true;
+    }
+
+    /// <summary>Starts a command that qualifies. No operation may hold its key.</summary>
+    public void Begin(Request request, ColdRead? read)
+    {
+        OneRoundOperation operation = shard.Pool.TakeOneRound();
+        operation.Begin(request, read: read);
+        shard.Pool.Return(operation);
     }
 
     /// <summary>The one-round command that this node is running on a key, if any.</summary>
@@ -124,10 +147,19 @@ internal sealed class OneRoundCommands(Shard shard)
         }
         else if (shard.View.Map?.IsMember(partition, from) == true)
         {
-            FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _);
-            if (found == FindOutcome.Found && row.MaxVersion == refusal.Proposed)
-                shard.Replicas.SendRow(from, key, row);
+            SendStored(from, key, refusal.Proposed);
         }
+    }
+
+    /// <summary>
+    /// Sends the local row to a replica that has refused a committed proposal. A large row is sent even if it has
+    /// changed since, because the replica cannot apply the later edits.
+    /// </summary>
+    public void SendStored(ushort node, in RecordKey key, Version proposed)
+    {
+        if (shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _) == FindOutcome.Found
+            && (row.MaxVersion == proposed || (row.Large is not null && row.MaxVersion > proposed)))
+            shard.Replicas.SendRow(node, key, row);
     }
 
     /// <summary>Sends a committed row to a replica that has not accepted it, or a hint if that node is down.</summary>
@@ -150,7 +182,6 @@ internal sealed class OneRoundCommands(Shard shard)
         shard.View.Map is { } map && AreEnabled(map)
         && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
-        && request.Arguments.ArgumentBytes <= RowBytesMax
         && CanCoordinate(map, request.Partition)
         && !IsContended(request.GateKey)
         && !shard.Operations.HasForwardOn(request.GateKey);

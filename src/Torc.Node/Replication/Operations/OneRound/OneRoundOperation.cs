@@ -16,8 +16,11 @@
 //
 // A command that another node has forwarded arrives with its request ID, and always keeps it, because that node may
 // retry it elsewhere. Every attempt writes a version above the ID, so a base below the ID cannot include a retry.
+// If its row is large or on disk, ReadModifyWriteOperation loads the row first, and hands the command over unless it
+// can skip its read. The change of a large row is proposed as an edit (ProposedEdit).
 
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -43,6 +46,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private const int Majority = 2;
 
     private PendingResult _result;
+    private ProposedEdit? _edit; // if set, the result has only the header of the new row
     private List<ParkedMessage>? _deferredPromises;
     private ReadPhase? _read;
     private Phase _phase;
@@ -54,6 +58,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private int _reservedBytes;
     private WriteStatistics _statistics;
     private bool _isForwarded;
+    private bool _takesAnySize;
     private bool _isInDoubt;
     private bool _wasOverwritten;
 
@@ -61,6 +66,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         /// <summary>No answer is expected.</summary>
         Idle,
+
+        /// <summary>The command waits for a disk read. Nothing has been promised or sent.</summary>
+        Loading,
 
         /// <summary>The command changes nothing, and a quorum read is checking the base.</summary>
         Confirming,
@@ -125,48 +133,56 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         _outstanding = _accepted = _refused = ReplicaSet.Empty;
         _isInDoubt = _wasOverwritten = false;
         _isForwarded = !Request.RequestId.IsNone;
+        _takesAnySize = _isForwarded && Request.Attempt.IsPastOneRound;
     }
 
     protected override void OnStart()
     {
         (ReplicaSet peers, _local) = Shard.OneRound.RouteOf(Request.Partition);
-        if (peers.IsEmpty || !Shard.OneRound.IsOpen(RecordKey) || !TryPromise())
+        ColdRead? cold = null;
+        if (!peers.IsEmpty && Shard.OneRound.IsOpen(RecordKey) && TryPromise(out cold))
         {
-            FallBack();
-        }
-        else if (!TryReadBase(out RowView basis) || !TryRun(basis, peers))
-        {
+            if (TryReadBase(out RowView basis, out cold) && TryRun(basis, peers))
+                return;
             Shard.Promises.Withdraw(GateKey, _version);
-            FallBack();
         }
+        if (cold is null || !_takesAnySize)
+        {
+            FallBack();
+            return;
+        }
+        _phase = Phase.Loading;
+        Park(cold);
     }
 
     /// <summary>Promises a new version, unless another command has a promise or a transaction has a lock.</summary>
-    private bool TryPromise()
+    private bool TryPromise(out ColdRead? cold)
     {
+        cold = null;
         RecordKey key = RecordKey;
         if (!Shard.Promises.Of(key).IsNone)
             return false;
         _version = Shard.Clock.Stamp(Shard.Now, Shard.Promises.ExpiredBound(key));
-        return Shard.Promises.Give(key, _version, null, Shard.Outbox, out _) == PromiseOutcome.Given;
+        return Shard.Promises.Give(key, _version, CompletedRead, Shard.Outbox, out cold) == PromiseOutcome.Given;
     }
 
     /// <summary>Reads the local row. Its version must identify it, so a merge of several writes is no base.</summary>
-    private bool TryReadBase(out RowView basis)
+    private bool TryReadBase(out RowView basis, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Rows.Read(RecordKey, null, Shard.Outbox, out basis, out _);
+        FindOutcome found = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out basis, out cold);
         if (found == FindOutcome.Damaged)
             Shard.OnDamagedRecord(Request.Partition);
         Shard.Clock.Observe(basis.MaxVersion);
         return found is FindOutcome.Found or FindOutcome.NotFound
             && (basis.IsAbsent || (basis.IsWhole && !basis.LacksValue && !basis.HasTotals))
-            && IsSmall(basis)
+            && (_takesAnySize ? !Shard.Chunks.Lacks(Request, basis) : Fits(basis))
             && (!_isForwarded || basis.MaxVersion.Stamp < Request.RequestId.Number)
             && basis.MaxVersion < _version;
     }
 
-    private bool IsSmall(in RowView row) =>
-        row.Large is null && Request.Key.Length + row.Length <= Shard.OneRound.RowBytesMax;
+    /// <summary>Whether a proposal can carry the entire row.</summary>
+    private bool Fits(in RowView row) => row.Large is null && Request.Key.Length + row.Length
+        <= (_takesAnySize ? Shard.RecordBytesMax - RecordOverheadBytes : Shard.OneRound.RowBytesMax);
 
     private bool TryRun(in RowView basis, ReplicaSet peers)
     {
@@ -176,7 +192,14 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         reply.ClearAndKeep(RetainedBytesMax);
         var context = new WriteContext(Shard, Request, WriteMode.FullRow, Shard.Now, Shard.Delta, reply);
         context.Found = basis;
-        WriteResult result = context.Run(_version);
+        WriteResult result = context.Run(_version, Faults);
+        if (result.Fault is { } fault)
+        {
+            Shard.Promises.Withdraw(GateKey, _version);
+            _phase = Phase.Loading;
+            WaitForPage(fault);
+            return true;
+        }
         _statistics = result.Statistics;
         _events = result.Events;
         if (!result.IsChanged)
@@ -185,19 +208,30 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             Confirm(basis);
             return true;
         }
-        if (!IsSmall(result.Delta) || result.Delta.BaseVersion != _version)
+        if ((result.Edit is null && !Fits(result.Delta)) || result.Delta.BaseVersion != _version)
             return false;
         if (!_isForwarded)
             Shard.InDoubt.AssignUnlistedId(Request);
         AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds);
-        RowWriter.WithChanges(row, result.Delta, Shard.OneRound.RequestIds.Written);
+        if (result.Edit is null)
+            RowWriter.WithChanges(row, result.Delta, Shard.OneRound.RequestIds.Written);
+        else if (!TryKeepEdit(result.Edit, basis.MaxVersion, row))
+            return false;
         _result.Set(row.Written, reply.Written);
         RowView proposed = ProposedRow();
-        if (!IsSmall(proposed) || !TryReserveSpace(addsKey: basis.IsDeleted))
+        if (!Fits(proposed) || !TryReserveSpace(addsKey: basis.IsDeleted))
             return false;
         ulong watermark = Shard.GcWatermarks.InEffect(Request.Partition);
         Propose(proposed, new ProposalBase(basis.MaxVersion, basis.IsDeleted, watermark), peers);
         return true;
+    }
+
+    private bool TryKeepEdit(LargeEdit edit, Version basis, ByteWriter header)
+    {
+        edit.NameChanges(_version, Shard.OneRound.RequestIds.Written, out RowView edited);
+        header.Write(edited.WithoutElements.Encoded);
+        _edit = new ProposedEdit(edit, basis, _version);
+        return Shard.Chunks.Admit(RecordKey, edit) == ApplyOutcome.Applied;
     }
 
     private RowView ProposedRow() => RowView.OfDecoded(_version, _result.Row);
@@ -205,7 +239,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     /// <summary>Once a peer has the row, it is too late to answer OOM or DISKFULL.</summary>
     private bool TryReserveSpace(bool addsKey)
     {
-        int bytes = RecordOverheadBytes + Request.Key.Length + _result.Row.Length;
+        int bytes = RecordOverheadBytes + Request.Key.Length + (_edit?.Bytes ?? _result.Row.Length);
         if (Shard.Store.Space.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
             return false;
         Shard.Store.Space.Reserve(bytes);
@@ -229,7 +263,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         foreach (int peer in peers)
         {
             PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.Gated(replicas[peer]);
-            if (message.IsEmpty)
+            if (_edit is not null)
+                _edit.WriteProposal(to, RecordKey, Id);
+            else if (message.IsEmpty)
                 ProposalMessage.WriteTo(to, Request.Partition, Id, Request.Keyspace, Request.Key, proposed, basis);
             else
                 to.Add(message);
@@ -322,6 +358,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         if (_phase == Phase.Confirming)
             _read!.OnTick();
+        else if (_phase == Phase.Loading && !Shard.OneRound.CanProposeForwarded(Request))
+            FallBack();
         else if (_phase == Phase.Stored)
             Commit();
         else if (!IsPatient && NeedsSilentPeer)
@@ -340,7 +378,19 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             AnswerTimeout(RequestNoun, acknowledged: 1, Majority);
     }
 
-    protected override void OnResume(ColdRead? finished) => Decide();
+    protected override void OnResume(ColdRead? finished)
+    {
+        if (_phase != Phase.Loading)
+        {
+            Decide();
+            return;
+        }
+        _phase = Phase.Idle;
+        if (Shard.OneRound.CanProposeForwarded(Request))
+            OnStart();
+        else
+            FallBack();
+    }
 
     protected override void OnMoved() => FallBack();
 
@@ -376,7 +426,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Check.That(!_accepted.Without(_local).IsEmpty); // the base may be stale until a peer has accepted
         Shard.Rows.Author = Request.Author;
         Shard.Store.Space.IsSpending = true;
-        ApplyResult applied = Shard.ApplyReplicated(RecordKey, ProposedRow(), CompletedRead);
+        ApplyResult applied = _edit?.Apply(Shard, RecordKey, CompletedRead)
+            ?? Shard.ApplyReplicated(RecordKey, ProposedRow(), CompletedRead);
         Shard.Store.Space.IsSpending = false;
         Shard.Rows.Author = 0;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
@@ -397,7 +448,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Check.That(_accepted.Count >= Majority);
         ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(_local);
         foreach (int peer in peers.Except(_accepted).Except(_outstanding))
-            Shard.OneRound.SendCommitted(Replicas[peer], RecordKey, _version, _result.Row);
+            SendCommitted(peer);
         int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
         long ageMicros = Shard.Deadline(PatienceMs) - _patientUntilMicros;
         Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
@@ -405,10 +456,23 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Reply(isReady: _accepted.Without(_local).Count == Majority);
     }
 
+    /// <summary>A peer that has refused an edit may lack its base. Large rows get no hints.</summary>
+    private void SendCommitted(int peer)
+    {
+        ushort node = Replicas[peer];
+        if (_edit is null)
+            Shard.OneRound.SendCommitted(node, RecordKey, _version, _result.Row);
+        else if (Shard.View.IsUp(node) && _refused.Contains(peer))
+            Shard.OneRound.SendStored(node, RecordKey, _version);
+        else if (Shard.View.IsUp(node))
+            _edit.WriteCommitted(Shard.Outbox.Immediate(node), RecordKey);
+    }
+
     /// <summary>Ends the command. A ready reply does not wait for the local log.</summary>
     private void Reply(bool isReady)
     {
-        _statistics.AddTo(Shard.Keys);
+        if (!_isForwarded || !Request.Attempt.IsCounted)
+            _statistics.AddTo(Shard.Keys);
         Shard.WriteCounts.Count(WriteRoute.OneRound);
         Shard.Replies.Send(Request, _result.Reply, refused: false, isReady);
         End();
@@ -445,6 +509,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             && RowChanges.TryFind(ProposedRow().Changes, request.RequestId, out ReadOnlySpan<byte> recorded))
             Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
         bool heldKey = HoldsKey;
+        request.Attempt.IsPastOneRound |= heldKey;
         _phase = Phase.Idle;
         if (heldKey)
             Shard.Pool.TakeReadModifyWrite().Begin(request, isNext: true);
@@ -459,6 +524,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         bool fallsBack = _phase == Phase.FallingBack;
         _phase = Phase.Idle;
         _result.Clear();
+        _edit = null;
         Shard.Store.Space.Release(_reservedBytes);
         _reservedBytes = 0;
         ResumePromises();

@@ -13,32 +13,72 @@ namespace Torc.Node.Replication.Operations.OneRound;
 /// and has nothing newer than the base. No promise is recorded, because storing the row would end it at once.
 /// </summary>
 /// <remarks>
-/// A proposal that would have to wait for the disk or for a lock is refused. The coordinator's promise is known only to
-/// the coordinator, so a parked proposal could outlive that promise if the coordinator lost its disk.
+/// A proposal that would have to wait for a lock or for log space is refused. It may wait for one disk read, but is
+/// refused if its coordinator goes down in the meantime. The coordinator's promise is known only to the coordinator, so
+/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk.
 /// </remarks>
 internal static class ProposalAcceptor
 {
     /// <summary>Answers a proposal. Returns false if the message is malformed.</summary>
-    public static bool TryHandle(Shard shard, ushort from, in PeerMessage message)
+    public static bool TryHandle(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!ProposalMessage.TryRead(message.Body, out ProposalMessage proposal))
             return false;
         ref readonly WriteMessage write = ref proposal.Write;
-        if (write.Keyspace >= KeyspaceSettings.UserKeyspacesMax || message.Partition >= shard.ClusterPartitionCount)
+        if (!IsUserKey(shard, write.Keyspace, message.Partition))
             return false;
         Version version = write.Delta.MaxVersion;
         shard.Clock.Observe(version);
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
-        if (CanPromise(shard, key, version, proposal.Base) && TryStore(shard, key, write.Delta, proposal.Base))
+        ColdRead? cold = null;
+        bool isStored = !IsOrphaned(shard, from, version, finished)
+            && CanPromise(shard, key, version, proposal.Base.Version)
+            && TryStore(shard, key, write.Delta, proposal.Base, finished, out cold);
+        if (isStored || !TryWaitForDisk(shard, from, message, finished, cold))
+            Answer(shard, from, key, write.Operation, version, isStored);
+        return true;
+    }
+
+    /// <summary>The same for an edit of a large row, which only a replica with exactly the base can accept.</summary>
+    public static bool TryHandleEdit(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
+    {
+        if (!EditMessage.TryRead(message.Body, out EditMessage edit)
+            || !IsUserKey(shard, edit.Keyspace, message.Partition))
+            return false;
+        shard.Clock.Observe(edit.Version);
+        var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
+        ApplyResult applied = default;
+        if (!IsOrphaned(shard, from, edit.Version, finished) && CanPromise(shard, key, edit.Version, edit.Last))
+            applied = ProposedEdit.Apply(shard, key, edit, finished);
+        bool isStored = applied is { Outcome: ApplyOutcome.Applied, Reflected: true };
+        if (isStored || !TryWaitForDisk(shard, from, message, finished, applied.Cold))
+            Answer(shard, from, key, edit.Operation, edit.Version, isStored);
+        return true;
+    }
+
+    private static bool IsUserKey(Shard shard, byte keyspace, ushort partition) =>
+        keyspace < KeyspaceSettings.UserKeyspacesMax && partition < shard.ClusterPartitionCount;
+
+    private static bool IsOrphaned(Shard shard, ushort from, Version version, ColdRead? finished) =>
+        finished is not null && shard.InDoubt.WasDownSince(from, version);
+
+    private static bool TryWaitForDisk(
+        Shard shard, ushort from, in PeerMessage message, ColdRead? finished, ColdRead? cold) =>
+        cold is not null && finished is null && shard.View.Map!.Level >= ClusterLevel.ForwardedProposals
+        && shard.View.IsUp(from) && shard.Replicas.TryPark(from, message, cold);
+
+    private static void Answer(
+        Shard shard, ushort to, in RecordKey key, ulong operation, Version version, bool isStored)
+    {
+        if (isStored)
         {
-            var accepted = new WriteReply(write.Operation, WriteStatus.Applied, Complete: true, version);
-            accepted.Write(shard.Outbox.Gated(from), message.Partition);
+            var accepted = new WriteReply(operation, WriteStatus.Applied, Complete: true, version);
+            accepted.Write(shard.Outbox.Gated(to), key.Partition);
         }
         else
         {
-            ProposalRefusal.Write(shard.Outbox.Immediate(from), message.Partition, write);
+            ProposalRefusal.Write(shard.Outbox.Immediate(to), key.Partition, operation, key.Keyspace, key.Key, version);
         }
-        return true;
     }
 
     /// <summary>
@@ -46,14 +86,17 @@ internal static class ProposalAcceptor
     /// disturb a command or a lock that has the promises of a majority. A version that tombstone collection has closed
     /// is refused, because it may have been on no replica when the replicas pulled from each other.
     /// </summary>
-    private static bool CanPromise(Shard shard, in RecordKey key, Version version, in ProposalBase basis) =>
+    private static bool CanPromise(Shard shard, in RecordKey key, Version version, Version basis) =>
         shard.OneRound.IsOpen(key)
-        && shard.Promises.IsFree(key, basis.Version, version)
+        && shard.Promises.IsFree(key, basis, version)
         && version.Stamp > shard.GcWatermarks.Of(key.Partition).Closed;
 
-    private static bool TryStore(Shard shard, in RecordKey key, in RowView proposed, in ProposalBase basis)
+    private static bool TryStore(
+        Shard shard, in RecordKey key, in RowView proposed, in ProposalBase basis, ColdRead? finished,
+        out ColdRead? cold)
     {
-        FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out RowView row, out RecordView record, out _);
+        FindOutcome found =
+            shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out cold);
         if (found == FindOutcome.Damaged)
             shard.OnDamagedRecord(key.Partition);
         if (found is not (FindOutcome.Found or FindOutcome.NotFound))

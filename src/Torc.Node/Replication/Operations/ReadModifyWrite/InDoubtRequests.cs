@@ -77,6 +77,9 @@ internal sealed class InDoubtRequests(Shard shard)
     /// <summary>A node has ended, or so it seems.</summary>
     public void OnPeerDown(ushort node) => _ends[node] = StampNow();
 
+    /// <summary>Whether a peer may have gone down since this shard's clock observed a version.</summary>
+    public bool WasDownSince(ushort node, Version observed) => _ends.GetValueOrDefault(node) > observed.Stamp;
+
     private ulong StampNow() => shard.Clock.Stamp(shard.Now, Version.None).Stamp;
 
     /// <summary>

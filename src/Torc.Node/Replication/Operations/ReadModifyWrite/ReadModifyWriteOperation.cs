@@ -125,7 +125,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _row.ClearAndKeep(RetainedBytesMax);
         _changes.ClearAndKeep(RetainedBytesMax);
         _difference.ClearAndKeep(RetainedBytesMax);
-        _isCounted = false;
+        _isCounted = Request.Session is null && Request.Attempt.IsCounted;
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _batch.Forget();
@@ -425,6 +425,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnReady(row, Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion)));
             return;
         }
+        if (Request.Session is null && TryProposeInstead(row))
+            return;
         _promise = _earlier == EarlierOutcome.NoneBelowCheck ? _outcomeCheck.Promise : NewBallot(row);
         long appended = Shard.Store.AppendedOffset;
         PromiseOutcome outcome = Shard.Promises.Give(RecordKey, _promise, finished, Shard.Outbox, out ColdRead? cold);
@@ -439,6 +441,19 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         Phase = UpdatePhase.Reading;
         Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, mindsFlush: !IsNew && ChecksFlush);
+    }
+
+    /// <summary>Replaces the first quorum read of a forwarded command with a proposal, to save a round trip.</summary>
+    private bool TryProposeInstead(in RowView row)
+    {
+        Request request = Request;
+        bool isFirst = !request.Attempt.IsPastOneRound && _earlier == EarlierOutcome.Unknown && CanBatch;
+        request.Attempt.IsPastOneRound = true;
+        if (!isFirst || !Shard.OneRound.CanTakeOver(this, row))
+            return false;
+        request.Attempt.IsCounted = _isCounted;
+        Shard.OneRound.Begin(request, EndForSuccessor());
+        return true;
     }
 
     private Version NewBallot(in RowView row)

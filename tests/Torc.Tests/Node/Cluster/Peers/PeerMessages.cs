@@ -29,8 +29,7 @@ internal static class PeerMessages
         RelayMessage.Write(buffer, Partition, [4, 5], body.Written);
         PassedWriteMessage.Write(buffer, Partition, 3, body.Written);
         ProposalMessage.WriteTo(buffer, Partition, 17, 0, "key"u8, view, new ProposalBase(new Version(5, 1), true, 3));
-        WriteMessage.TryRead(body.Written, out WriteMessage refused).ShouldBeTrue();
-        ProposalRefusal.Write(buffer, Partition, refused);
+        ProposalRefusal.Write(buffer, Partition, 14, 0, "key"u8, version);
         new WriteReply(2, WriteStatus.Superseded, Complete: true, version).Write(buffer, Partition);
         ReadMessage.Write(buffer, Partition, 3, 15, wantsData: true, "key"u8);
         ReadReply.Write(buffer, Partition, 4, complete: true, withData: true, view);

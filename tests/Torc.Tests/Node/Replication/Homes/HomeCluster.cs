@@ -18,7 +18,7 @@ internal sealed class HomeCluster
 {
     public const string Tag = "{q}";
 
-    private const int WaitMsMax = 20_000, TickMs = 20;
+    private const int WaitMsMax = 20_000, TickMs = 20, HopsMax = 20;
 
     private static readonly CommandTable Commands = CommandFamilies.CreateTable();
 
@@ -106,6 +106,16 @@ internal sealed class HomeCluster
         node.SendTogether(commands);
         if (changes.Count > before)
             node.ControlTurn((control, outbox) => control.Ask(new(changes.Count, changes[^1]), Loop.Now, outbox));
+    }
+
+    /// <summary>Sends a command, and counts the one-way message delays until its reply.</summary>
+    public int HopsOf(LoopNode node, string command)
+    {
+        node.SendTogether(command);
+        int hops = 0;
+        for (; !node.IsAtRest && hops < HopsMax; hops++)
+            Loop.Hop();
+        return hops;
     }
 
     /// <summary>Returns the virtual time that has passed, in milliseconds.</summary>

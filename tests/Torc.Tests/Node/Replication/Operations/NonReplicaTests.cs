@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Operations;
 using Torc.Tests.Node.Replication.Homes;
 
 namespace Torc.Tests.Node.Replication.Operations;
@@ -9,7 +10,6 @@ namespace Torc.Tests.Node.Replication.Operations;
 public sealed class NonReplicaTests
 {
     private const string Key = HomeCluster.Tag;
-    private const int HopsMax = 20;
 
     private static readonly NodeOptions NoAntiEntropy = new() { RepairIntervalMs = 1_000_000 };
 
@@ -33,7 +33,7 @@ public sealed class NonReplicaTests
             cluster.Run(cluster.Replica, before);
             cluster.Loop.Elapse(20);
 
-            HopsOf(cluster, command).ShouldBe(2 * expected, $"level {level}");
+            cluster.HopsOf(cluster.Outsider, command).ShouldBe(2 * expected, $"level {level}");
             cluster.Outsider.TakeOutput().ShouldBe(reply);
         }
     }
@@ -48,7 +48,7 @@ public sealed class NonReplicaTests
         cluster.Run(cluster.Outsider, $"TORC.CONSISTENCY READ {level}").ShouldBe("+OK");
         cluster.Messages.Clear();
 
-        HopsOf(cluster, "GET {q}").ShouldBe(2);
+        cluster.HopsOf(cluster.Outsider, "GET {q}").ShouldBe(2);
         cluster.Count(PeerMessageKind.Read).ShouldBe(witnesses);
     }
 
@@ -152,6 +152,34 @@ public sealed class NonReplicaTests
         cluster.Run(cluster.Replica, "GET {q}").ShouldBe(value);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_reply_skips_the_coordinators_log_unless_a_refusal_waits_for_that_log(bool refuses)
+    {
+        var cluster = new HomeCluster(storage: HomeCluster.Durable);
+        cluster.Run(cluster.Outsider, "TORC.CONSISTENCY PIPELINE-ORDER key");
+        cluster.Run(cluster.Outsider, "INCR {q}");
+        cluster.Loop.Elapse(20);
+        cluster.Messages.Clear();
+        cluster.Home.HangDisks();
+        if (refuses)
+            cluster.Outsider.SendTogether($"SETNX {Key}big {new string('x', HomeCluster.Durable.RecordBytesMax - 20)}");
+        cluster.Loop.Run();
+
+        cluster.Outsider.SendTogether("INCR {q}");
+        cluster.Loop.Run();
+
+        cluster.Count(PeerMessageKind.WriteReply).ShouldBe(2);
+        cluster.Count(PeerMessageKind.ForwardReply).ShouldBe(refuses ? 0 : 1);
+        cluster.Home.ResumeDisks();
+        cluster.AwaitReplies(cluster.Outsider);
+        cluster.Outsider.TakeOutput().ShouldEndWith(":2");
+        ForwardReply.TryRead(cluster.BodiesOf(PeerMessageKind.ForwardReply).First(), out ForwardReply first)
+            .ShouldBeTrue();
+        first.Refused.ShouldBe(refuses);
+    }
+
     /// <summary>The key is 2, but one replica has missed that write and still has 1.</summary>
     private static HomeCluster WithStaleReplica(int replica)
     {
@@ -164,14 +192,5 @@ public sealed class NonReplicaTests
         cluster.Loop.Elapse(20);
         writer.TakeOutput().ShouldBe("+OK");
         return cluster;
-    }
-
-    private static int HopsOf(HomeCluster cluster, string command)
-    {
-        cluster.Outsider.SendTogether(command);
-        int hops = 0;
-        for (; !cluster.Outsider.IsAtRest && hops < HopsMax; hops++)
-            cluster.Loop.Hop();
-        return hops;
     }
 }
