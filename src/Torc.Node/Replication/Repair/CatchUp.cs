@@ -24,12 +24,22 @@ internal sealed class CatchUp(Shard shard)
     /// <summary>Whole partitions that are refreshed at once; client work comes first.</summary>
     private const int RefreshesMax = 1;
 
+    /// <summary>
+    /// The exchange of a small partition mostly waits for the network. A node with many partitions therefore runs up to
+    /// <see cref="ScaleMax"/> times as many at once, as long as the last one that it has caught up was this small.
+    /// </summary>
+    private const int SmallPartitionBytes = 1 << 20;
+    private const int ScaleMax = 4;
+
     private readonly Dictionary<ushort, ExchangeOperation> _inProgress = [];
     private readonly HashSet<ushort> _damagedDuringExchange = [];
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
     private readonly List<ushort> _inLog = [];
     private int _refreshes;
+    private int _scale = 1;
+
+    private int ExchangesMax => shard.Options.ExchangesMax * _scale;
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -83,7 +93,7 @@ internal sealed class CatchUp(Shard shard)
     /// <summary>An exchange with one replica that AntiEntropy asks for; false: not now.</summary>
     public bool TryCompare(ushort partition, ushort peer, bool onlyTrees)
     {
-        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= shard.Options.ExchangesMax)
+        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
             return false;
         Start(partition, [peer], onlyTrees ? ExchangePurpose.CompareTrees : ExchangePurpose.Compare);
         return true;
@@ -92,7 +102,7 @@ internal sealed class CatchUp(Shard shard)
     /// <summary>An exchange with one replica on behalf of a garbage floor; false: not now.</summary>
     public bool TryHold(ushort partition, ushort peer)
     {
-        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= shard.Options.ExchangesMax)
+        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
             return false;
         Start(partition, [peer], ExchangePurpose.Hold);
         return true;
@@ -111,13 +121,13 @@ internal sealed class CatchUp(Shard shard)
         FinishLoggedExchanges();
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
-            if (_inProgress.Count >= shard.Options.ExchangesMax)
+            if (_inProgress.Count >= ExchangesMax)
                 break;
             bool isWanted = shard.IsHere(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
         }
-        while (_toRefresh.Count > 0 && _refreshes < RefreshesMax && _inProgress.Count < shard.Options.ExchangesMax)
+        while (_toRefresh.Count > 0 && _refreshes < RefreshesMax * _scale && _inProgress.Count < ExchangesMax)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
@@ -148,6 +158,8 @@ internal sealed class CatchUp(Shard shard)
     {
         ushort partition = exchange.Partition;
         _inProgress.Remove(partition);
+        if (exchange.Purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp or ExchangePurpose.Refresh)
+            _scale = exchange.WasAbandoned ? 1 : ScaleAfter(partition);
         bool wasDamaged = _damagedDuringExchange.Remove(partition);
         if (exchange.Purpose is not (ExchangePurpose.Complete or ExchangePurpose.CatchUp))
         {
@@ -166,6 +178,15 @@ internal sealed class CatchUp(Shard shard)
     /// <summary>
     /// A copy counts from when nothing of what it pulled can be lost again: others rely on that, and may drop theirs.
     /// </summary>
+    private int ScaleAfter(ushort partition)
+    {
+        int scale = Math.Min(Map.PartitionScale, ScaleMax);
+        long bytes = 0;
+        for (int keyspace = 0; scale > 1 && keyspace <= byte.MaxValue; keyspace++)
+            bytes += shard.Store.Counts((byte)keyspace, partition).Bytes;
+        return bytes <= SmallPartitionBytes ? scale : 1;
+    }
+
     private void FinishLoggedExchanges()
     {
         if (_awaitingLog.Count == 0)

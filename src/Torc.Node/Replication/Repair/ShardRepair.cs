@@ -54,8 +54,8 @@ internal sealed class ShardRepair
     }
 
     /// <summary>
-    /// On a node with many small partitions, the next exchange does not wait for a tick. No more exchanges run at once,
-    /// and the limit on their bytes is the same.
+    /// On a node with many small partitions, the next exchange does not wait for a tick. The limit on their bytes is
+    /// the same.
     /// </summary>
     public void OnTurnEnding()
     {

@@ -81,6 +81,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [InlineData(2)] // a slow network
     [InlineData(4)]
     [InlineData(8)]
     public void A_simulated_run_with_faults_and_topology_changes_passes(ulong seed)
@@ -92,7 +93,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         {
             Partitions = Many,
             OmitsPartitions = true,
-            Workload = drawn.Workload with { FlushingShare = 1, FlushShare = 0.005 },
+            Workload = drawn.Workload with { FlushingShare = 1, FlushShare = 0.02 },
         };
 
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, Micros));
