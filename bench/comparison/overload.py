@@ -173,12 +173,13 @@ def measure(settings: Settings) -> dict[str, Any]:
         warm_up(cluster, seconds)
         normal: list[dict[str, Any]] = []
         overloaded: list[dict[str, Any]] = []
+        # All loads run equally long, because a shorter one would leave more of its compaction to the next.
         for _ in range(settings.rounds):
             for connections, batch in PEAK_SHAPES:
                 shapes = {f"{connections} pipelines of {batch}": Shape(connections, batch)}
-                normal += run(cluster, seconds / 6, seconds, shapes)
+                normal += run(cluster, seconds, 2 * seconds, shapes)
             overloaded += flood(cluster, seconds, peak_of(normal), "no limit", 0)
-            overloaded += run(cluster, seconds / 2, seconds, {deep_name: deep})
+            overloaded += run(cluster, seconds, 2 * seconds, {deep_name: deep})
         peak = peak_of(normal)
         overloaded += flood(cluster, seconds, peak, "a limit of 20%", max(1, round(peak / NODES / 5)))
         for port in cluster.ports:

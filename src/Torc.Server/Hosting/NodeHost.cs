@@ -438,7 +438,7 @@ internal sealed class NodeHost : IDisposable
     private void Housekeep()
     {
         long now = HostClock.MonotonicMicros;
-        _collector.Look(GC.GetTotalAllocatedBytes());
+        _collector.Look(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
         Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Look();

@@ -23,6 +23,7 @@ internal sealed class IdleMemoryTrimmer
 
     private readonly Action _collect;
     private long _allocated;
+    private long _pipelineWaits;
     private long _sinceCollected;
     private int _quietSeconds;
     private int _collections = QuietSeconds.Length;
@@ -31,8 +32,11 @@ internal sealed class IdleMemoryTrimmer
 
     /// <summary>Once a second.</summary>
     /// <param name="allocatedBytes">By the process, in all.</param>
-    internal void Look(long allocatedBytes)
+    /// <param name="pipelineWaits">Rises under overload, when a node allocates little but needs its pools.</param>
+    internal void Look(long allocatedBytes, long pipelineWaits)
     {
+        bool isOverloaded = pipelineWaits != _pipelineWaits;
+        _pipelineWaits = pipelineWaits;
         long now = allocatedBytes - _allocated;
         _allocated = allocatedBytes;
         _sinceCollected += now;
@@ -42,7 +46,7 @@ internal sealed class IdleMemoryTrimmer
             _collections = _quietSeconds = 0;
             return;
         }
-        if (!isDue || ++_quietSeconds < QuietSeconds[_collections])
+        if (!isDue || isOverloaded || ++_quietSeconds < QuietSeconds[_collections])
             return;
         _collections++;
         _sinceCollected = 0;

@@ -8,6 +8,7 @@ public sealed class IdleMemoryTrimmerTests
     private readonly List<int> _collectedAt = [];
     private readonly IdleMemoryTrimmer _collector;
     private long _allocated;
+    private long _waits;
     private int _seconds;
 
     public IdleMemoryTrimmerTests() => _collector = new IdleMemoryTrimmer(() => _collectedAt.Add(_seconds));
@@ -32,12 +33,22 @@ public sealed class IdleMemoryTrimmerTests
         _collectedAt.Count.ShouldBe(1);
     }
 
-    private void Pass(int seconds, int megaBytesEach)
+    [Fact]
+    public void An_overloaded_node_is_not_stopped_for_a_collection()
+    {
+        Pass(seconds: 1, megaBytesEach: 100);
+        Pass(seconds: 60, megaBytesEach: 0, waitsEach: 1);
+        _collectedAt.ShouldBeEmpty();
+        Pass(seconds: 10, megaBytesEach: 0);
+        _collectedAt.Count.ShouldBe(1);
+    }
+
+    private void Pass(int seconds, int megaBytesEach, int waitsEach = 0)
     {
         for (int second = 0; second < seconds; second++)
         {
             _seconds++;
-            _collector.Look(_allocated += (long)megaBytesEach * MegaByte);
+            _collector.Look(_allocated += (long)megaBytesEach * MegaByte, _waits += waitsEach);
         }
     }
 }
