@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, imports, joins, larges, loops, machine,
-    nodes, overload, report, scenarios, searches, sizes, startups, statements, strings)
+    backups, builds, caches, calibration, colds, contenders, contests, elements, giants, imports, joins, larges, loops,
+    machine, nodes, overload, report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.deployed import scenario as deployed
 from comparison.paged import catalog as paged_catalog, scenario as paged
@@ -45,6 +45,7 @@ scenarios:
   import      torc import of an RDB file against redis-cli --pipe, and the memory of the importer
   startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
   nodes       ten simulated nodes against three: the request rate within the same p99 latency (sim/Torc.Simulator)
+  calibration  the CPU costs of that simulation, fitted to one, three and six real nodes
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
@@ -185,6 +186,8 @@ def run(options):
             hold_figures(name, lambda: startups.measure(settings), startups.print_figures, facts, quiet)
         elif name == scenarios.NODES:
             hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
+        elif name == scenarios.CALIBRATION:
+            hold_figures(name, lambda: calibration.measure(settings), calibration.print_figures, facts, quiet)
         elif name == scenarios.OVERLOAD:
             hold_figures(name, lambda: overload.measure(settings), overload.print_figures, facts, quiet)
         elif name == scenarios.IMPORT:

@@ -6,6 +6,7 @@ using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
 using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Ledgers;
+using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator;
@@ -44,6 +45,7 @@ public sealed record CommandLine
           --partitions N      with --capacity: the number of partitions (default 256)
           --keys N            with --capacity: the number of keys (default 10000 for each node)
           --p99-ms M          with --capacity: the bound on the p99 latency (default 1)
+          --costs S,C,M       with --capacity: the microseconds of CPU for a socket call, a command and a message
           --grow-by N         with --capacity: start with three nodes, and add the others N at a time
           --node-down         with --capacity: measure while one node is down
           --any-node          with --capacity: send each request to a random node instead of the key's first replica
@@ -233,6 +235,8 @@ public sealed record CommandLine
                 this with { Capacity = Capacity with { Keys = (int)seed } },
             "--recovery" when ParseSizes(value) is { } sizes && sizes.Min() > CapacityPlan.NodesMin =>
                 this with { RecoverySizes = sizes },
+            "--costs" when ProcessorCosts.TryParse(value) is { } costs =>
+                this with { Capacity = Capacity with { Costs = costs } },
             "--p99-ms" when isNumber && number is >= 0.1 and <= 1_000 =>
                 this with { Capacity = Capacity with { P99Micros = (long)(number * 1_000) } },
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Torc.Simulator.Loads;
 
 /// <summary>
@@ -15,6 +17,17 @@ public sealed record ProcessorCosts
 
     /// <summary>For a message to a shard. The receiver pays for both sides, since nearly every message has an answer.</summary>
     public double MessageMicros { get; init; } = 1.4;
+
+    /// <summary>Reads the three costs, separated by commas, as <c>bench/compare calibration</c> orders them.</summary>
+    public static ProcessorCosts? TryParse(string text)
+    {
+        double[] micros = Array.ConvertAll(
+            text.Split(','),
+            static word => double.TryParse(word, CultureInfo.InvariantCulture, out double cost) ? cost : 0);
+        return micros.Length == 3 && micros.All(static cost => cost is >= 0.1 and <= 1_000)
+            ? new() { SocketMicros = micros[0], CommandMicros = micros[1], MessageMicros = micros[2] }
+            : null;
+    }
 
     /// <summary>A processor that is so many times slower, so that a day's load is few enough requests to simulate.</summary>
     public ProcessorCosts Times(double slower) =>

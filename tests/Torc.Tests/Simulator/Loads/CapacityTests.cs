@@ -40,6 +40,8 @@ public sealed class CapacityTests
     [InlineData("--capacity 3 --partitions 100")]
     [InlineData("--capacity 3 --keys 0")]
     [InlineData("--capacity 3 --p99-ms 0")]
+    [InlineData("--capacity 3 --costs 5,1")]
+    [InlineData("--capacity 3 --costs 5,0,x")]
     [InlineData("--capacity 5 --grow-by 0")]
     public void A_cluster_that_cannot_be_simulated_is_refused(string arguments) =>
         CommandLine.TryParse(arguments.Split(' '), out _).ShouldBeNull();
