@@ -153,6 +153,9 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded read-modify-write can commit in one round.</summary>
     public const byte ForwardedProposals = 9;
 
+    /// <summary>From this level on nodes exchange the causal time by which a restore cuts all logs.</summary>
+    public const byte CausalCuts = 9;
+
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 

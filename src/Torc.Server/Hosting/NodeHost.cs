@@ -204,6 +204,7 @@ internal sealed class NodeHost : IDisposable
             UnauthenticatedPeersMax, _log, _stopping.Token)
         {
             MemoryBytes = () => MemoryLimits.ProcessBytes,
+            Clock = _parts.Clock,
         };
         _parts.Links.Loopback = _door.OnLoopback;
         _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);

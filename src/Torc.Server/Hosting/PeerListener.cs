@@ -27,6 +27,8 @@ internal sealed class PeerListener(
     /// <summary>The memory limit of the process, which sizes the buffers of new links.</summary>
     internal Func<long> MemoryBytes { get; init; } = static () => long.MaxValue;
 
+    internal required CausalClock Clock { get; init; }
+
     /// <summary>A connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)
     {
@@ -93,7 +95,10 @@ internal sealed class PeerListener(
             if (!isOpen && opening is { } failed)
                 _crossed.End(failed, dialled);
         }
-        using var link = new PeerLink(greeting, connection.Transport, isGuest, MemoryBytes());
+        using var link = new PeerLink(greeting, connection.Transport, isGuest, MemoryBytes())
+        {
+            Clock = isGuest ? null : Clock,
+        };
         Task<string> serving = links.Serve(link, OnFrame); // it has its place when this returns
         if (opening is { } opened)
             _crossed.End(opened, dialled);

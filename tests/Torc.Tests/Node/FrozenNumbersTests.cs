@@ -28,6 +28,7 @@ public class FrozenNumbersTests
             "59 FetchReply", "60 Wake", "61 Envelope", "62 EnvelopeReply", "63 Routes", "64 UntaggedKeys",
             "65 RecordQuery", "66 RecordReply",
             "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing",
+            "96 CausalTime",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
         (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "what came with a level stays at it");

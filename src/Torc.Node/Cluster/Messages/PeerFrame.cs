@@ -52,6 +52,12 @@ public static class PeerFrame
         return value is > 0 and <= LengthMax;
     }
 
+    internal static void WriteHeader(Span<byte> header, ReadOnlySpan<byte> messages)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(header, messages.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(header[4..], Crc32C.Compute(messages));
+    }
+
     public static bool Verify(ReadOnlySpan<byte> messages, uint checksum) => Crc32C.Compute(messages) == checksum;
 }
 
@@ -193,9 +199,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
             return;
         int length = _bytes.Length - _frameStart - PeerFrame.HeaderBytes;
         Span<byte> messages = _bytes.Patch(_frameStart + PeerFrame.HeaderBytes, length);
-        Span<byte> header = _bytes.Patch(_frameStart, PeerFrame.HeaderBytes);
-        BinaryPrimitives.WriteInt32LittleEndian(header, length);
-        BinaryPrimitives.WriteUInt32LittleEndian(header[4..], Crc32C.Compute(messages));
+        PeerFrame.WriteHeader(_bytes.Patch(_frameStart, PeerFrame.HeaderBytes), messages);
         _frameStart = -1;
     }
 }

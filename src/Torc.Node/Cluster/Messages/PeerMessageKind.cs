@@ -87,4 +87,6 @@ public enum PeerMessageKind : byte
     MembersHeard = 81,
     LinkIdle = 82,
     LinkClosing = 83,
+
+    CausalTime = 96,
 }

@@ -11,9 +11,9 @@ namespace Torc.Server.Cli.Restore;
 /// <summary>A backup, or a moment, that was fetched and opened: what its cluster held, and what is wrong with it.</summary>
 internal sealed class BackupContent : IDisposable
 {
-    private readonly RestorePoint _point;
     private readonly List<StagedSegments> _staged = [];
     private readonly List<SavedLog> _logs = [];
+    private RestorePoint _point;
 
     private BackupContent(RestorePoint point)
     {
@@ -21,7 +21,10 @@ internal sealed class BackupContent : IDisposable
         Cluster = new SavedCluster(point.Map, _logs);
     }
 
-    internal SavedCluster Cluster { get; }
+    internal SavedCluster Cluster { get; private set; }
+
+    /// <summary>The logs of <see cref="Cluster"/> end at one causal time, and cover every partition.</summary>
+    internal bool HasCommonCut { get; private set; }
 
     /// <summary>One line for each node that is absent, each damaged log, and each lost value. Reading may find more.</summary>
     internal IReadOnlyList<string> Problems =>
@@ -59,6 +62,7 @@ internal sealed class BackupContent : IDisposable
         try
         {
             await content.Download(folder, keys, work, bytes);
+            content.UseCommonCut();
             return content;
         }
         catch (Exception error)
@@ -76,7 +80,7 @@ internal sealed class BackupContent : IDisposable
 
     public void Dispose()
     {
-        Cluster.Dispose();
+        _logs.ForEach(static log => log.Dispose());
         _staged.ForEach(static staged => staged.Dispose());
     }
 
@@ -96,6 +100,19 @@ internal sealed class BackupContent : IDisposable
             };
             _logs.Add(new SavedLog(saved, new EncryptedDisk(staged, keys, node.Folder), _point.Map.PartitionCount));
         }
+    }
+
+    /// <summary>Leaves out the nodes that missed the cut, unless acknowledged writes could be lost that way.</summary>
+    private void UseCommonCut()
+    {
+        RestorePoint intact = _point.Revised((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
+        if (intact.CommonCutMs is not { } cutMs)
+            return;
+        IEnumerable<long?> cuts = _point.Nodes.SelectMany(static node => node.Shards.Select(_ => node.CutMs));
+        SavedLog[] logs = [.. _logs.Zip(cuts).Where(log => log.Second == cutMs).Select(static log => log.First)];
+        _point = new RestorePoint(_point.AtMs, [.. _point.Nodes.Where(node => node.CutMs == cutMs)], _point.Absent);
+        Cluster = new SavedCluster(_point.Map, logs);
+        HasCommonCut = true;
     }
 
     private static string Describe(IReadOnlyList<Damage> damages) =>

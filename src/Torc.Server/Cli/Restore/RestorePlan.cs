@@ -65,6 +65,7 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
     {
         if (chosen.PassedOver.Length > 0)
             Console.Out.WriteLine($"Skipped: {chosen.PassedOver}.");
+        WarnOfSplitTransactions();
         if (HasUnfinishedImport)
         {
             Console.Out.WriteLine($"Note that {chosen.Kind} {chosen.Name} dates from a time when an import was "
@@ -99,6 +100,7 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
     internal bool Verify(CancellationToken cancelled)
     {
         Console.Out.WriteLine($"Reading {Source}.");
+        WarnOfSplitTransactions();
         (ContentRoot root, long bytes, long malformed) = (default, 0, 0);
         using (var progress = new ProgressLine("reading", Map.PartitionCount))
         {
@@ -119,6 +121,20 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         Console.Out.WriteLine($"{(isSound ? "Intact" : "Not intact")}: "
             + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, root {root.HashText}.");
         return isSound;
+    }
+
+    /// <summary>A backup of a single node needs no causal time, because it cuts all shards at one instant.</summary>
+    private void WarnOfSplitTransactions()
+    {
+        bool isOneInstant = Map is { Nodes.Count: 1, Level: >= ClusterLevel.AtomicCommits }
+            && (chosen.Kind == "backup" || content.Cluster.Logs.Count == 1);
+        if (content.Uncovered.Count == 0 && (content.HasCommonCut || isOneInstant))
+            return;
+        string reason = Map.Level < ClusterLevel.CausalCuts ? $"its cluster was below level {ClusterLevel.CausalCuts}"
+            : content.Uncovered.Count > 0 ? "it lacks too many replicas"
+            : "nodes were restarting, were late or had wrong clocks";
+        Console.Out.WriteLine($"Warning: this {chosen.Kind} may have only a part of the transactions that were "
+            + $"committing at the time, because {reason}.");
     }
 
     /// <summary>An import cannot resume in a restored cluster, so the restore finishes it.</summary>

@@ -110,6 +110,8 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             ? "The backup is complete: it contains every write that was acknowledged before it started."
             : $"The backup is INCOMPLETE: {backup["uncovered_partitions"]!.Integer} partitions may lack acknowledged "
                 + "writes. Take another when more nodes are up and in sync.");
+        if (backup["missed_cut"]?.Integer == 1)
+            Console.Out.WriteLine($"Warning: it {BackupReplies.MissedCutWarning}.");
         return isComplete ? ExitCode.Done : ExitCode.Failed;
     }
 

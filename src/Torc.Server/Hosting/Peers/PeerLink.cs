@@ -42,6 +42,7 @@ internal sealed class PeerLink : IDisposable
     private string _endReason = "";
     private long _inputBytes;
     private long _outputBytes;
+    private long _sentTimeMs;
 
     internal PeerLink(PeerGreeting greeting, IDuplexPipe pipe, bool isGuest = false, long memoryBytes = long.MaxValue)
     {
@@ -64,6 +65,9 @@ internal sealed class PeerLink : IDisposable
     /// <summary>The peer is no member: nothing that it sends is for the shards.</summary>
     internal bool IsGuest { get; }
 
+    /// <summary>The clock whose time travels on this link. A guest's link has none.</summary>
+    internal CausalClock? Clock { get; init; }
+
     internal long WaitingBytes => _sender.WaitingBytes;
 
     /// <summary>When bytes last arrived, by the monotonic clock.</summary>
@@ -78,8 +82,20 @@ internal sealed class PeerLink : IDisposable
     /// <summary>Sends sealed frames; never waits. Frames for a link that ended are lost, as the network may lose them.</summary>
     internal void Send(ReadOnlySpan<byte> frames)
     {
+        if (Clock?.SharedMs is > 0 and long timeMs && timeMs != Volatile.Read(ref _sentTimeMs))
+            SendTime(timeMs);
         Interlocked.Add(ref _outputBytes, frames.Length);
         _sender.Send(frames);
+    }
+
+    /// <summary>The time counts as sent only once it is queued, so no other thread's frames overtake it.</summary>
+    private void SendTime(long timeMs)
+    {
+        Span<byte> frame = stackalloc byte[CausalTimeMessage.FrameBytes];
+        CausalTimeMessage.WriteFrame(frame, timeMs);
+        Interlocked.Add(ref _outputBytes, frame.Length);
+        _sender.Send(frame);
+        Volatile.Write(ref _sentTimeMs, timeMs);
     }
 
     /// <summary>Bytes of frames from the peer, and for it.</summary>
@@ -157,6 +173,10 @@ internal sealed class PeerLink : IDisposable
             {
                 switch (_assembler.Read(ref rest, out ByteWriter? messages))
                 {
+                    case FrameOutcome.Frame when CausalTimeMessage.TryRead(messages!.Written, out long timeMs):
+                        Clock?.Observe(timeMs);
+                        messages.Dispose();
+                        break;
                     case FrameOutcome.Frame:
                         lock (_gate)
                             _unfinishedBytes += messages!.Length;

@@ -5,9 +5,9 @@ namespace Torc.Server.Hosting.Shards;
 /// <summary>Follows the turns of one shard. It is called under the shard's lock, so it must not wait.</summary>
 internal interface ITurnObserver
 {
-    /// <param name="wallMs">When the turn began.</param>
+    /// <param name="timeMs">The causal time at the end of the turn.</param>
     /// <param name="before">Where the log ended before the turn.</param>
     /// <param name="after">Where the log ends now.</param>
     /// <param name="now">The cluster map that the turn reported, if any.</param>
-    void Note(long wallMs, long before, long after, ClusterMap? now);
+    void Note(long timeMs, long before, long after, ClusterMap? now);
 }

@@ -83,8 +83,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Under <see cref="Gate"/>: the store may have been disposed.</summary>
     internal bool IsClosed => _isClosed;
 
-    /// <summary>Under <see cref="Gate"/>. Null unless the log is archived.</summary>
-    internal ITurnObserver? Observer { get; set; }
+    /// <summary>Under <see cref="Gate"/>. Empty unless the log is archived, or a backup is cutting it.</summary>
+    internal List<ITurnObserver> Observers { get; } = [];
 
     /// <summary>Under <see cref="Gate"/>: something waits for space in the log.</summary>
     internal bool HasStalled => _shard.HasStalled;
@@ -267,7 +267,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 _shard.EndTurn();
                 _isFlushDue = _shard.AwaitsSync;
                 appended = Store.AppendedOffset;
-                Observer?.Note(now.WallMs, before, appended, outbox.Map);
+                if (Observers.Count > 0)
+                    NoteTurn(before, appended, outbox);
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
             }
             Perform(outbox, appended);
@@ -292,6 +293,14 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             _home.Post(_rest);
         else
             base.HandOver();
+    }
+
+    /// <summary>The time is read last, because the turn may have read a row that another shard just wrote.</summary>
+    private void NoteTurn(long before, long after, Outbox outbox)
+    {
+        long timeMs = _parts.Clock.Read();
+        foreach (ITurnObserver observer in Observers)
+            observer.Note(timeMs, before, after, outbox.Map);
     }
 
     private void GoOnEvicting()

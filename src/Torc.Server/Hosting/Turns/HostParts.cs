@@ -12,4 +12,6 @@ internal sealed record HostParts(
     internal Action<byte[]>? PublishKeyEvents { get; set; }
 
     internal Alarms Alarms { get; } = new();
+
+    internal CausalClock Clock { get; } = CausalClock.Of(Node);
 }

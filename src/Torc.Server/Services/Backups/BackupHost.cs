@@ -102,6 +102,13 @@ internal sealed class BackupHost : IDisposable
     /// <summary>The node as its map has it; null while it is no member with this data directory.</summary>
     private NodeInfo? Self => View is { Membership: MembershipState.Member } view && view.Map?.NodeOf(view.Self) is { } self && self.Birth == _directory.Identity.Birth ? self : null;
 
+    /// <summary>
+    /// The causal time is not stored, and may have been ahead of this node's clock before a restart. The first message
+    /// of a peer brings it back, and so does waiting.
+    /// </summary>
+    private bool HasCausalTime => _host.Serving.TotalMilliseconds > _host.Parts.Clock.LeadMsMax
+        || View.Peers.Length == 1 || View.Peers.Any(peer => peer.IsUp && peer.Node.Id != View.Self);
+
     private int PollMs => Math.Min(PollMsMax, _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
 
     /// <summary>Null for a node without a place. Before the logs are opened.</summary>
@@ -187,7 +194,7 @@ internal sealed class BackupHost : IDisposable
     {
         while (await Pause(PollMs / LooksPerPoll) && View.Membership < MembershipState.Removed)
         {
-            if (catalogue.Now is { } known)
+            if (catalogue.Now is { } known && HasCausalTime)
                 await work.Step(known, View);
         }
         using var patience = new CancellationTokenSource(StopPatience);
@@ -217,5 +224,7 @@ internal sealed class BackupHost : IDisposable
         }
         (long bytes, int nodes) = (backup.Nodes.Sum(static node => node.Bytes), backup.Nodes.Count(static node => node.Problem.Length == 0));
         _log.BackupComplete(backup.Id, bytes, nodes);
+        if (backup.MissedCut)
+            _log.BackupTrouble($"backup {backup.Id} {BackupReplies.MissedCutWarning}");
     }
 }

@@ -7,6 +7,9 @@ namespace Torc.Server.Services.Backups;
 /// <summary>The replies of TORC.BACKUP: maps, lists, texts and numbers. Times are Unix milliseconds, and 0 stands for none.</summary>
 internal static class BackupReplies
 {
+    internal const string MissedCutWarning = "may have only a part of some transactions, because nodes were "
+        + "restarting, were late or had wrong clocks; take another backup";
+
     internal const string UnderWayWord = "under way", CompleteWord = "complete";
 
     internal static object Ok { get; } = new();
@@ -36,6 +39,7 @@ internal static class BackupReplies
         {
             ["ended_ms"] = backup.EndedMs,
             ["uncovered_partitions"] = (long)backup.Uncovered.Count,
+            ["missed_cut"] = backup.MissedCut ? 1L : 0L,
             ["verifying"] = backup.Id == verifying ? 1L : 0L,
             ["verified_ms"] = found?.BegunMs ?? 0,
             ["verified_bytes"] = found?.Bytes ?? 0,

@@ -23,7 +23,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
 
     private readonly SemaphoreSlim _telling = new(1);
     private readonly HashSet<string> _ended = [];
-    private volatile string _taking = "";
+    private volatile BackupCut? _taking;
     private (string Id, int Count) _tries = ("", 0);
     private (string Backups, long KeepMs, long AtMs) _swept = ("", 0, 0);
 
@@ -47,8 +47,15 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
     {
         foreach (BackupRequest order in known.Orders)
         {
-            SnapshotProgress progress = _taking == order.Id ? snapshots.Progress : new SnapshotProgress(0, 0, 0, "");
-            await Tell(order, Outcome(progress) with { IsUnderWay = true, DoneBytes = progress.DoneBytes, ToldMs = HostClock.Now.WallMs });
+            BackupCut? cut = _taking is { } taking && taking.BackupId == order.Id ? taking : null;
+            SnapshotProgress progress = cut is not null ? snapshots.Progress : new SnapshotProgress(0, 0, 0, "");
+            await Tell(order, Outcome(progress) with
+            {
+                IsUnderWay = true,
+                DoneBytes = progress.DoneBytes,
+                ToldMs = HostClock.Now.WallMs,
+                EarliestCutMs = cut?.EarliestMs,
+            });
         }
     }
 
@@ -106,10 +113,13 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
         if (!await HasEnded(order))
         {
             NoteGap();
-            (_taking, _tries) = (order.Id, (order.Id, _tries.Id == order.Id ? _tries.Count + 1 : 1));
+            _tries = (order.Id, _tries.Id == order.Id ? _tries.Count + 1 : 1);
+            if (_taking?.BackupId != order.Id)
+                _taking = new BackupCut(order.Id, logs);
             try
             {
-                await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(snapshots.Node), order.Id), await snapshots.Take(folder, archives, known.DoubtedMs));
+                NodeSnapshot part = await snapshots.Take(folder, archives, known.DoubtedMs, _taking);
+                await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(snapshots.Node), order.Id), part);
             }
             catch (Exception error)
                 when (_tries.Count >= TriesMaxAfter(error) && !folder.Cancelled.IsCancellationRequested)

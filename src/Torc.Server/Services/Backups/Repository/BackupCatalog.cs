@@ -117,6 +117,15 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
         return order;
     }
 
+    /// <summary>Adds the time of the cut to a request, unless another node has done so, or has ended it.</summary>
+    internal async Task SetCut(BackupRequest order, long cutMs)
+    {
+        string file = BackupFolder.FileOf(BackupFolder.Orders, order.Id);
+        if (await folder.Find<BackupRequest>(file) is { CutMs: null })
+            await folder.Write(file, order with { CutMs = cutMs });
+        await Ring();
+    }
+
     /// <summary>Each node removes its part, and the pieces that only it needed, when it hears the bell.</summary>
     /// <remarks>Word of damage outlives its backup, because the next one would else take the same pieces unread.</remarks>
     internal async Task Remove(IEnumerable<string> ids, long nowMs)

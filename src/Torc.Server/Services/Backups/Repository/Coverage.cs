@@ -43,6 +43,16 @@ internal static class Coverage
         })];
     }
 
+    /// <summary>
+    /// The causal time at which enough nodes cut their logs to cover every partition, or null if there is none. Those
+    /// logs have all of each transaction or nothing. A node without a causal time may not have passed the time on.
+    /// </summary>
+    internal static long? CommonCutMs(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs) =>
+        nodes.Any(static node => node.CutMs is null)
+            ? null
+            : nodes.GroupBy(static node => node.CutMs).OrderByDescending(static cut => cut.Count())
+                .FirstOrDefault(cut => Uncovered([.. cut], partitions, atMs).Length == 0)?.Key;
+
     /// <summary>Each hint of the node is still in its log, or reached its target before any log was cut.</summary>
     private static bool HasAllHints(NodeSnapshot node, int partition, long firstCutMs) => node.Shards.Any(shard =>
         shard.Index == partition % node.Shards.Count && (shard.HintsSettledMs ?? 0) < firstCutMs);

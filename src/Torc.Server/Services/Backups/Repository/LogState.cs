@@ -11,6 +11,13 @@ internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments,
     /// <summary>See <see cref="ShardSnapshot.HintsSettledMs"/>.</summary>
     internal long HintsSettledMs { get; init; }
 
+    /// <summary>How often the node's causal clock had broken its order by then.</summary>
+    internal long ClockBreaks { get; init; }
+
+    /// <summary>Whether the marks from an earlier state to this one order every effect after its cause.</summary>
+    internal bool IsCausalSince(LogState earlier) =>
+        earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;
+
     internal ShardSnapshot ToCopy(IReadOnlyList<StoredSegment> segments) =>
         new(Shard, EndOffset, Whole, segments) { HintsSettledMs = HintsSettledMs };
 }

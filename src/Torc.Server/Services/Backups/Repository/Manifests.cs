@@ -43,6 +43,10 @@ internal sealed record ShardSnapshot(int Index, long EndOffset, IReadOnlyList<in
 /// <param name="Map">The cluster map by which it went.</param>
 internal sealed record NodeSnapshot(string Folder, ushort Id, long TakenMs, int SegmentBytes, byte[] Map, IReadOnlyList<ShardSnapshot> Shards)
 {
+    /// <summary>The logs have exactly the turns before this causal time. Null if that is not known.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long? CutMs { get; init; }
+
     internal IEnumerable<StoredSegment> Segments => Shards.SelectMany(static shard => shard.Segments);
 }
 
@@ -54,10 +58,20 @@ internal sealed record ShardArchiveRange(long FromOffset, byte[] Marks, ShardSna
 internal sealed record ArchivedMap(long AtMs, byte[] Map);
 
 /// <summary>A step of a node's archive. It has the moments after <paramref name="FromMs"/>, up to and with <paramref name="ToMs"/>.</summary>
-internal sealed record ArchiveRange(long FromMs, long ToMs, IReadOnlyList<ArchivedMap> Maps, IReadOnlyList<ShardArchiveRange> Shards);
+internal sealed record ArchiveRange(long FromMs, long ToMs, IReadOnlyList<ArchivedMap> Maps, IReadOnlyList<ShardArchiveRange> Shards)
+{
+    /// <summary>The marks are in the causal time that all nodes share, and not just by the node's own clock.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCausal { get; init; }
+}
 
 /// <summary>A backup is wanted.</summary>
-internal sealed record BackupRequest(string Id, long AskedMs, bool IsScheduled);
+internal sealed record BackupRequest(string Id, long AskedMs, bool IsScheduled)
+{
+    /// <summary>The causal time at which all nodes cut their logs. Null until they are ready.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long? CutMs { get; init; }
+}
 
 /// <summary>What became of one node's part of a backup.</summary>
 /// <param name="Bytes">Of its segments.</param>
@@ -76,6 +90,10 @@ internal sealed record NodeOutcome(string Folder, ushort Id, string Address, lon
 
     public long ToldMs { get; init; }
 
+    /// <summary>While it is under way: the earliest causal time at which the node can cut its logs.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long? EarliestCutMs { get; init; }
+
     internal static NodeOutcome Of(Torc.Core.Maps.NodeInfo node, string problem) =>
         new(BackupFolder.NameOf(node), node.Id, new HostAndPort(node.Host, node.RespPort).ToString(), 0, 0, problem);
 }
@@ -85,6 +103,10 @@ internal sealed record NodeOutcome(string Folder, ushort Id, string Address, lon
 /// <param name="Uncovered">Partitions that may lack acknowledged writes.</param>
 internal sealed record Manifest(string Id, long AskedMs, long EndedMs, bool IsScheduled, IReadOnlyList<NodeOutcome> Nodes, IReadOnlyList<int> Uncovered)
 {
+    /// <summary>The nodes tried to cut their logs at one causal time, but too few of them did.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool MissedCut { get; init; }
+
     internal bool IsComplete => Uncovered.Count == 0;
 
     /// <summary>Of one that is not complete.</summary>

@@ -89,7 +89,11 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
             {
                 foreach ((Log log, ShardArchiveRange shard) in logs.Zip(increment.Shards))
                     log.Add(shard, wallMs);
-                copy = copy with { Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? copy.Map };
+                copy = copy with
+                {
+                    Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? copy.Map,
+                    CutMs = increment.IsCausal ? wallMs : null,
+                };
                 _increments[(node, file)] =
                     increment with { Shards = [.. increment.Shards.Select(static shard => shard with { Marks = [] })] };
             }

@@ -14,9 +14,15 @@ internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeSnapshot> Nodes
     /// <summary>Partitions that may lack acknowledged writes.</summary>
     internal IReadOnlyList<int> Uncovered => field ??= Coverage.Uncovered(Nodes, Map.PartitionCount, AtMs);
 
-    /// <summary>The same, after what is known of each log has been revised.</summary>
-    internal IReadOnlyList<int> UncoveredIf(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) => Coverage.Uncovered(
+    /// <summary>See <see cref="Coverage.CommonCutMs"/>.</summary>
+    internal long? CommonCutMs => Coverage.CommonCutMs(Nodes, Map.PartitionCount, AtMs);
+
+    /// <summary>The uncovered partitions, after what is known of each log has been revised.</summary>
+    internal IReadOnlyList<int> UncoveredIf(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) =>
+        Revised(revise).Uncovered;
+
+    internal RestorePoint Revised(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) => new(
+        AtMs,
         [.. Nodes.Select(node => node with { Shards = [.. node.Shards.Select(shard => revise(node, shard))] })],
-        Map.PartitionCount,
-        AtMs);
+        Absent);
 }

@@ -1,7 +1,7 @@
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>Where a log ended before the first turn that began in a millisecond and appended.</summary>
-internal readonly record struct TimeMark(long WallMs, long Offset);
+/// <summary>Where a log ended before the first turn that appended in a millisecond of causal time.</summary>
+internal readonly record struct TimeMark(long TimeMs, long Offset);
 
 /// <summary>
 /// The index from time to log offset. Both numbers of each mark are written as the difference to the mark before, the first to zero:
@@ -18,7 +18,7 @@ internal static class TimeMarks
         TimeMark last = default;
         foreach (TimeMark mark in marks)
         {
-            writer.Write7BitEncodedInt64(mark.WallMs - last.WallMs);
+            writer.Write7BitEncodedInt64(mark.TimeMs - last.TimeMs);
             writer.Write7BitEncodedInt64(mark.Offset - last.Offset);
             last = mark;
         }
@@ -26,13 +26,13 @@ internal static class TimeMarks
     }
 
     /// <summary>Where the log ended at a moment; null when it did not grow afterwards.</summary>
-    internal static long? OffsetAt(byte[] marks, long wallMs)
+    internal static long? OffsetAt(byte[] marks, long timeMs)
     {
         using var reader = new BinaryReader(new MemoryStream(marks));
         for (TimeMark mark = default; reader.BaseStream.Position < marks.Length;)
         {
-            mark = new TimeMark(mark.WallMs + reader.Read7BitEncodedInt64(), mark.Offset + reader.Read7BitEncodedInt64());
-            if (mark.WallMs >= wallMs)
+            mark = new TimeMark(mark.TimeMs + reader.Read7BitEncodedInt64(), mark.Offset + reader.Read7BitEncodedInt64());
+            if (mark.TimeMs >= timeMs)
                 return mark.Offset;
         }
         return null;

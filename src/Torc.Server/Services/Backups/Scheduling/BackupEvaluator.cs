@@ -12,18 +12,31 @@ namespace Torc.Server.Services.Backups.Scheduling;
 /// </summary>
 internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
 {
-    private const long DownMs = 5_000, NeverHeardMs = 10_000, SilentMs = 90_000;
+    private const long DownMs = 5_000, NeverHeardMs = 10_000, SilentMs = 90_000, BusyMs = 60_000;
+
+    /// <summary>A member that only seems down, because it is cut off, sees the request within this time.</summary>
+    private const long CutOffMs = 2_000;
 
     private readonly Dictionary<string, (NodeOutcome? Said, long SilentMs)> _heard = [];
     private readonly Dictionary<string, NodeSnapshot> _parts = [];
+    private long _waitedMs;
 
     internal BackupRequest Order => order;
+
+    /// <summary>
+    /// The earliest causal time at which all members can cut their logs, as of the last <see cref="Look"/>. Null while
+    /// a member that is not ready is still worth waiting for.
+    /// </summary>
+    internal long? ChooseCutMs(ClusterView view) => view.Map!.Nodes.Any(member => DelaysCut(member, view))
+        ? null
+        : _heard.Values.Max(static heard => heard.Said?.EarliestCutMs);
 
     /// <summary>Null: not yet.</summary>
     /// <param name="passedMs">Since the last call, not counting time in which the place did not answer.</param>
     internal async Task<Manifest?> Look(ClusterView view, long passedMs, long nowMs)
     {
         ClusterMap map = view.Map!;
+        _waitedMs += passedMs;
         foreach (NodeInfo member in map.Nodes)
             await Listen(member, passedMs);
         if (map.Nodes.Any(member => !IsOver(member, view, isCovered: true)))
@@ -32,8 +45,21 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
         // A node that has left since still gave its part.
         NodeOutcome[] outcomes = [.. map.Nodes.Select(member => Outcome(member, view)).UnionBy(_heard.Values.Select(static heard => heard.Said).OfType<NodeOutcome>().Where(said => _parts.ContainsKey(said.Folder)), static outcome => outcome.Folder)];
         int[] uncovered = Coverage.Uncovered([.. _parts.Values], map.PartitionCount, order.AskedMs);
-        return map.Nodes.All(member => IsOver(member, view, uncovered.Length == 0)) ? new Manifest(order.Id, order.AskedMs, nowMs, order.IsScheduled, outcomes, uncovered) : null;
+        if (!map.Nodes.All(member => IsOver(member, view, uncovered.Length == 0)))
+            return null;
+        return new Manifest(order.Id, order.AskedMs, nowMs, order.IsScheduled, outcomes, uncovered)
+        {
+            MissedCut = map.Level >= ClusterLevel.CausalCuts && uncovered.Length == 0
+                && Coverage.CommonCutMs([.. _parts.Values], map.PartitionCount, order.AskedMs) is null,
+        };
     }
+
+    private bool DelaysCut(NodeInfo member, ClusterView view) => _heard[BackupFolder.NameOf(member)].Said switch
+    {
+        { IsUnderWay: false } or { EarliestCutMs: not null } => false,
+        null => _waitedMs < (view.IsAlive(member.Id) ? NeverHeardMs : CutOffMs),
+        _ => _waitedMs < (view.IsAlive(member.Id) ? BusyMs : DownMs),
+    };
 
     private async Task Listen(NodeInfo member, long passedMs)
     {

@@ -49,9 +49,15 @@ internal sealed class BackupScheduler(BackupCatalogReader catalogue, Action<Mani
     {
         long passedMs = (long)_pollsSinceLook * pollMs;
         _pollsSinceLook = 0;
-        if (_judge?.Order != order)
+        if (_judge?.Order.Id != order.Id)
             (_judge, passedMs) = (new BackupEvaluator(catalogue.Folder, order), 0);
-        if (await _judge.Look(view, passedMs, nowMs) is not { } manifest || !(await catalogue.Read()).Orders.Contains(order))
+        if (await _judge.Look(view, passedMs, nowMs) is not { } manifest)
+        {
+            if (order.CutMs is null && _judge.ChooseCutMs(view) is { } cutMs)
+                await catalogue.SetCut(order, cutMs);
+            return;
+        }
+        if (!(await catalogue.Read()).Orders.Any(open => open.Id == order.Id))
             return;
         await catalogue.Folder.Write(BackupFolder.FileOf(BackupFolder.Backups, order.Id), manifest);
         await catalogue.Ring();

@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Server.Hosting.Peers;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Services.Backups.Destinations;
 using Torc.Server.Services.Backups.Repository;
@@ -12,11 +13,13 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// </summary>
 /// <param name="start">The logs when their marks began.</param>
 /// <param name="startMs">The time of that snapshot.</param>
-internal sealed class Archive(string node, NodeLogs logs, SegmentUploader sender, LogState[] start, long startMs)
+internal sealed class Archive(
+    string node, NodeLogs logs, SegmentUploader sender, TurnMarks[] marks, LogState[] start, long startMs)
 {
     private readonly List<Look> _looks = [];
     private LogState[] _sent = start;
     private ArchiveFile? _idle, _replaced;
+    private bool _wasCausal;
     private long _toMs, _sentMicros = HostClock.MonotonicMicros;
 
     /// <summary>The end of the last stretch that the place has.</summary>
@@ -35,15 +38,15 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentUploader sender
     {
         if (_toMs > SentMs)
             await Send(folder);
-        _toMs = sender.LatestMs = await NextMs(sender, folder.Cancelled);
+        _toMs = sender.LatestMs = await NextMs(sender, logs.Clock, folder.Cancelled);
         await Send(folder);
     }
 
     /// <summary>The clock, once it has passed all times so far: files are named by them.</summary>
-    internal static async Task<long> NextMs(SegmentUploader sender, CancellationToken cancelled)
+    internal static async Task<long> NextMs(SegmentUploader sender, CausalClock clock, CancellationToken cancelled)
     {
         const int waitMsMax = 1_000;
-        for (long now = HostClock.Now.WallMs; ; now = HostClock.Now.WallMs)
+        for (long now = clock.Read(); ; now = clock.Read())
         {
             if (now > sender.LatestMs)
                 return now;
@@ -68,9 +71,12 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentUploader sender
         bool isIdle = maps.Length == 0 && _looks.Zip(_sent).All(static both => both.First.Log.EndOffset == both.Second.EndOffset && both.First.Log.Whole.SequenceEqual(both.Second.Whole));
 
         // A node that stays idle makes its last stretch longer. The shorter one goes a step later, so that no listing misses both.
-        ArchiveFile? shorter = isIdle ? _idle : null;
+        bool isCausal = _looks.TrueForAll(static look => look.IsCausal);
+        ArchiveFile? shorter = isIdle && isCausal == _wasCausal ? _idle : null;
         var file = new ArchiveFile(shorter?.FromMs ?? SentMs, _toMs);
-        await folder.Write(file.PathIn(node), new ArchiveRange(file.FromMs, file.ToMs, maps, shards));
+        var increment = new ArchiveRange(file.FromMs, file.ToMs, maps, shards) { IsCausal = isCausal };
+        await folder.Write(file.PathIn(node), increment);
+        _wasCausal = isCausal;
         (_sent, SentMs, _sentMicros, _idle) = ([.. _looks.Select(static look => look.Log)], _toMs, HostClock.MonotonicMicros, isIdle ? file : null);
         _looks.Clear();
         foreach (LogState log in _sent)
@@ -96,20 +102,22 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentUploader sender
     private async Task<Look> TakeLook(int index, CancellationToken cancelled)
     {
         (IEnumerable<TimeMark> Marks, List<(long, ClusterMap)> Maps) taken = ([], []);
-        LogState log = await logs.Look(index, (shard, state) =>
+        bool isCausal = false;
+        LogState log = await logs.Look(index, (_, state) =>
         {
             long end = state.EndOffset;
-            var marks = (TurnMarks)shard.Observer!;
-            taken = marks.Take(_toMs, ref end);
-            IsOverrun |= marks.IsOverrun;
+            taken = marks[index].Take(_toMs, ref end);
+            IsOverrun |= marks[index].IsOverrun;
+            // After the clock has gone back, turns get no marks until it has passed the last one again.
+            isCausal = state.IsCausalSince(_sent[index]) && marks[index].LastMs <= logs.Clock.Read();
             return state with { EndOffset = end };
         }, cancelled);
         logs.Held.ThrowIfLost();
-        return new Look(log, TimeMarks.Encode(taken.Marks), taken.Maps);
+        return new Look(log, TimeMarks.Encode(taken.Marks), taken.Maps, isCausal);
     }
 
     /// <summary>One shard's part of the stretch under way.</summary>
-    private sealed record Look(LogState Log, byte[] Marks, List<(long AtMs, ClusterMap Map)> Maps)
+    private sealed record Look(LogState Log, byte[] Marks, List<(long AtMs, ClusterMap Map)> Maps, bool IsCausal)
     {
         /// <summary>Those that are sent.</summary>
         internal List<StoredSegment> Segments { get; } = [];

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Server.Hosting;
+using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Services.Backups.Destinations;
@@ -23,6 +24,8 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     internal int SegmentBytes => segmentBytes;
 
     internal RetainedSegments Held => held;
+
+    internal CausalClock Clock => host.Parts.Clock;
 
     internal static byte[] Encode(ClusterMap map)
     {
@@ -61,12 +64,20 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             return host.Shards[state.Shard].Store.WrittenOffset >= state.EndOffset;
     }, "write its log", cancelled);
 
-    internal void StopMarks()
+    /// <summary>Starts the marks of a locked shard, in place of those from an earlier attempt to lock all.</summary>
+    internal static void StartMarks(ShardHost shard, LogState state, TurnMarks[] marks)
+    {
+        shard.Observers.Remove(marks[shard.Index]);
+        marks[shard.Index] = new TurnMarks(state.Map);
+        shard.Observers.Add(marks[shard.Index]);
+    }
+
+    internal void StopMarks(TurnMarks[] marks)
     {
         foreach (ShardHost shard in host.Shards)
         {
             lock (shard.Gate)
-                shard.Observer = null;
+                shard.Observers.Remove(marks[shard.Index]);
         }
     }
 
@@ -76,6 +87,16 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         .. state.Segments
             .Select(segment => segment with { UsedBytes = (int)Math.Clamp(state.EndOffset - (segment.Sequence * segmentBytes), 0, segment.UsedBytes) })
             .Where(segment => segment.HasRecords && (segment.Sequence * segmentBytes) + segment.UsedBytes > fromOffset),
+    ];
+
+    /// <summary>The segments from which a store can open the log in this state.</summary>
+    internal LogExtent[] Needed(LogState state) => [.. Since(0, state).Where(static segment => !segment.IsReplaced)];
+
+    /// <summary>Each segment with the greater of its lengths, and as needed even if it was compacted since.</summary>
+    internal static LogExtent[] Union(LogExtent[] first, LogExtent[] second) =>
+    [
+        .. first.Concat(second).GroupBy(static segment => segment.Sequence).OrderBy(static same => same.Key)
+            .Select(static same => same.MaxBy(static segment => segment.UsedBytes) with { IsReplaced = false }),
     ];
 
     private static async Task Until(Func<bool> isSo, string what, CancellationToken cancelled)
@@ -130,6 +151,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), whole, map)
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
+                ClockBreaks = Clock.Breaks,
             };
             return underLock?.Invoke(shard, state) ?? state;
         }

@@ -16,6 +16,7 @@ internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentByt
 /// </summary>
 internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle pace, KeyRing keys, Func<int> archiveIntervalMs)
 {
+    private readonly TurnMarks[] _archiveMarks = new TurnMarks[logs.Count];
     private volatile Archive? _archive;
     private volatile SnapshotProgress _progress = new(0, 0, 0, "");
 
@@ -34,32 +35,37 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     internal void EndArchive()
     {
         _archive = null;
-        logs.StopMarks();
+        logs.StopMarks(_archiveMarks);
         logs.Held.Reset();
     }
 
     /// <summary>Sends the pieces of a snapshot. While there is an archive, it becomes a base of that.</summary>
     /// <param name="archives">The archive begins with it, if there is none.</param>
     /// <param name="doubtedMs">Null: nothing is read back. Otherwise everything is that was not since then.</param>
-    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? doubtedMs)
+    /// <param name="cut">For a backup, whose logs end at another time than the base's.</param>
+    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? doubtedMs, BackupCut? cut = null)
     {
         _progress = new SnapshotProgress(0, 0, 0, "");
         await Prepare(folder, archives);
         using SegmentCheck? check = doubtedMs is null ? null : new SegmentCheck(folder, keys, pace);
         try
         {
-            (LogState[] states, long takenMs) = await Look(archives, folder.Cancelled);
-            _progress = _progress with { Bytes = states.SelectMany(Needed).Sum(static segment => (long)segment.UsedBytes) };
-            var shards = new List<ShardSnapshot>();
-            foreach (LogState state in states)
-                shards.Add(await Send(folder, state, check, Math.Max(doubtedMs ?? 0, takenMs - BackupCatalog.VerifiedLifeMs)));
-            var copy = new NodeSnapshot(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), shards);
+            (LogState[] states, long takenMs, CutLogs part) = await LookAndCut(folder, archives, cut);
+            LogState[] both = [.. states.Zip(part.States, Union)];
+            foreach (LogState state in both)
+                logs.Held.Hold(state.Shard, state.Segments.Select(static segment => segment.Sequence));
+            long bytes = both.SelectMany(logs.Needed).Sum(static segment => (long)segment.UsedBytes);
+            _progress = _progress with { Bytes = bytes };
+            long verifiedSinceMs = Math.Max(doubtedMs ?? 0, takenMs - BackupCatalog.VerifiedLifeMs);
+            var sent = new List<SentLog>();
+            foreach (LogState state in both)
+                sent.Add(await Send(folder, state, check, verifiedSinceMs));
             if (Archive is { } archive)
             {
-                await folder.Write(new ArchiveFile(takenMs, takenMs).PathIn(Node), copy);
+                await folder.Write(new ArchiveFile(takenMs, takenMs).PathIn(Node), Describe(states, sent, takenMs));
                 archive.BaseMs = takenMs;
             }
-            return copy;
+            return Describe(part.States, sent, takenMs) with { CutMs = part.CutMs };
         }
         finally
         {
@@ -84,8 +90,26 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
             Sender.LatestMs = 0;
     }
 
-    /// <summary>All shards by one map.</summary>
-    private async Task<(LogState[] States, long TakenMs)> Look(bool archives, CancellationToken cancelled)
+    private async Task<(LogState[] States, long TakenMs, CutLogs Part)> LookAndCut(
+        BackupFolder folder, bool archives, BackupCut? cut)
+    {
+        try
+        {
+            (LogState[] states, long takenMs) = await Look(archives, cut, folder.Cancelled);
+            return cut is null || states[0].Map.Level < ClusterLevel.CausalCuts
+                ? (states, takenMs, new CutLogs(states, CutMs: null))
+                : (states, takenMs, await cut.Take(folder, states, () => KeepArchiving(folder)));
+        }
+        finally
+        {
+            if (cut is not null)
+                logs.StopMarks(cut.Marks);
+        }
+    }
+
+    /// <summary>Looks at all shards under one map, and leaves all segments held.</summary>
+    private async Task<(LogState[] States, long TakenMs)> Look(
+        bool archives, BackupCut? cut, CancellationToken cancelled)
     {
         bool begins = archives && Archive is null;
         for (int index = 0; index < logs.Count; index++)
@@ -93,31 +117,46 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         LogState[] states = await logs.LookAtAll((shard, found) =>
         {
             if (begins)
-                shard.Observer = new TurnMarks(found.Map);
+                NodeLogs.StartMarks(shard, found, _archiveMarks);
+            if (cut is not null)
+                NodeLogs.StartMarks(shard, found, cut.Marks);
             return found;
         }, cancelled);
         foreach (LogState state in states)
         {
             if (begins)
                 logs.Held.HoldFrom(state.Shard, state.EndOffset / logs.SegmentBytes);
-            logs.Held.Hold(state.Shard, Needed(state).Select(static segment => segment.Sequence));
             ledger.Compare(state);
         }
-        long takenMs = Sender.LatestMs = await Archive.NextMs(Sender, cancelled);
+        long takenMs = Sender.LatestMs = await Archive.NextMs(Sender, logs.Clock, cancelled);
         if (begins)
-            _archive = new Archive(Node, logs, Sender, states, takenMs);
+            _archive = new Archive(Node, logs, Sender, _archiveMarks, states, takenMs);
         return (states, takenMs);
     }
 
-    private IEnumerable<LogExtent> Needed(LogState state) => logs.Since(0, state).Where(static segment => !segment.IsReplaced);
+    private LogState Union(LogState first, LogState second) => first with
+    {
+        EndOffset = Math.Max(first.EndOffset, second.EndOffset),
+        Segments = NodeLogs.Union(logs.Needed(first), logs.Needed(second)),
+    };
+
+    private NodeSnapshot Describe(LogState[] states, List<SentLog> sent, long takenMs)
+    {
+        IEnumerable<ShardSnapshot> shards = states.Zip(sent, (state, log) =>
+        {
+            ShardSnapshot shard = state.ToCopy([.. logs.Needed(state).Select(log.PrefixOf)]);
+            return log.IsDamaged ? shard.AsDamaged() : shard;
+        });
+        return new NodeSnapshot(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), [.. shards]);
+    }
 
     /// <summary>No copy of a shard with a damaged segment is whole: nobody knows whose the lost records were.</summary>
-    private async Task<ShardSnapshot> Send(BackupFolder folder, LogState state, SegmentCheck? check, long doubtedMs)
+    private async Task<SentLog> Send(BackupFolder folder, LogState state, SegmentCheck? check, long doubtedMs)
     {
         await logs.WhenWritten(state, folder.Cancelled);
         var segments = new List<StoredSegment>();
         bool isDamaged = false;
-        foreach (LogExtent extent in Needed(state))
+        foreach (LogExtent extent in logs.Needed(state))
         {
             long sentBefore = Sender.SentBytes;
             StoredSegment segment = await Sender.Send(folder, state.Shard, extent);
@@ -134,7 +173,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
             _progress = _progress with { DoneBytes = _progress.DoneBytes + segment.Bytes, SentBytes = _progress.SentBytes + Sender.SentBytes - sentBefore };
             await KeepArchiving(folder);
         }
-        return isDamaged ? state.ToCopy(segments).AsDamaged() : state.ToCopy(segments);
+        return new SentLog(segments.ToDictionary(static segment => segment.Sequence), isDamaged);
     }
 
     /// <summary>What the place has spoilt is sent once more.</summary>
@@ -153,5 +192,15 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         }
         (entry.VerifiedBytes, entry.VerifiedMs) = (damage is null ? segment.Bytes : 0, HostClock.Now.WallMs);
         return (segment, damage);
+    }
+
+    /// <summary>The uploaded segments of one shard, by sequence number.</summary>
+    private sealed record SentLog(Dictionary<long, StoredSegment> Segments, bool IsDamaged)
+    {
+        internal StoredSegment PrefixOf(LogExtent extent) => Segments[extent.Sequence] with
+        {
+            Bytes = extent.UsedBytes,
+            Pieces = [.. Segments[extent.Sequence].Pieces.Where(piece => piece.Offset < extent.UsedBytes)],
+        };
     }
 }

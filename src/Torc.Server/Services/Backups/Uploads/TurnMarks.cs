@@ -5,7 +5,7 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// What one shard's turns leave for the archive: <see cref="TimeMarks"/>, and the maps that it took. Used under the shard's lock.
+/// What one shard's turns leave for the archive or a backup: <see cref="TimeMarks"/>, and the maps that it took. Used under the shard's lock.
 /// Marks lie in small lists, so that no turn waits for a long one to be copied. A clock that goes back counts as one that stands.
 /// </summary>
 internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
@@ -18,25 +18,27 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     private List<List<TimeMark>> _lists = [];
     private List<(long AtMs, ClusterMap Map)> _maps = [];
     private ClusterMap _map = map;
-    private long _lastMs;
 
     /// <summary>Nobody took the marks for too long, and some are missing.</summary>
     internal bool IsOverrun { get; private set; }
 
-    public void Note(long wallMs, long before, long after, ClusterMap? now)
+    /// <summary>The time of the newest mark.</summary>
+    internal long LastMs { get; private set; }
+
+    public void Note(long timeMs, long before, long after, ClusterMap? now)
     {
         if (now is not null && now != _map && !IsOverrun)
-            _maps.Add((wallMs, _map = now));
-        if (wallMs <= _lastMs || before == after)
+            _maps.Add((timeMs, _map = now));
+        if (timeMs <= LastMs || before == after)
             return;
-        _lastMs = wallMs;
+        LastMs = timeMs;
         if (_lists.Count == 0 || _lists[^1].Count == ListMarks)
         {
             if (IsOverrun |= _lists.Count == ListsMax)
                 return;
             _lists.Add([]);
         }
-        _lists[^1].Add(new TimeMark(wallMs, before));
+        _lists[^1].Add(new TimeMark(timeMs, before));
     }
 
     /// <summary>Takes what is of turns up to a millisecond that has just been read from the clock.</summary>
@@ -44,7 +46,7 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     internal (IEnumerable<TimeMark> Marks, List<(long AtMs, ClusterMap Map)> Maps) Take(long toMs, ref long endOffset)
     {
         var later = new List<TimeMark>();
-        while (_lists.Count > 0 && _lists[^1][^1] is var last && last.WallMs > toMs)
+        while (_lists.Count > 0 && _lists[^1][^1] is var last && last.TimeMs > toMs)
         {
             later.Add(last);
             endOffset = last.Offset;

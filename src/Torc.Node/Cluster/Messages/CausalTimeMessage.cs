@@ -1,0 +1,32 @@
+using System.Buffers.Binary;
+
+namespace Torc.Node.Cluster.Messages;
+
+/// <summary>
+/// The sender's causal time, <c>Unix milliseconds i64</c>, which applies to everything that follows on the link. The
+/// host sends it in a frame of its own whenever the time has changed, so other frames need no field for it.
+/// </summary>
+public static class CausalTimeMessage
+{
+    public const int FrameBytes = PeerFrame.HeaderBytes + PeerFrame.MessageHeaderBytes + sizeof(long);
+
+    public static void WriteFrame(Span<byte> frame, long timeMs)
+    {
+        Span<byte> message = frame[PeerFrame.HeaderBytes..FrameBytes];
+        message[0] = (byte)PeerMessageKind.CausalTime;
+        BinaryPrimitives.WriteUInt16LittleEndian(message[PeerFrame.PartitionPlace..], PeerFrame.ControlPartition);
+        BinaryPrimitives.WriteUInt64LittleEndian(message[PeerFrame.EpochPlace..], 0);
+        BinaryPrimitives.WriteInt32LittleEndian(message[PeerFrame.LengthPlace..], sizeof(long));
+        BinaryPrimitives.WriteInt64LittleEndian(message[PeerFrame.MessageHeaderBytes..], timeMs);
+        PeerFrame.WriteHeader(frame, message);
+    }
+
+    /// <summary>Returns false unless the messages of a frame are exactly this one.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> messages, out long timeMs)
+    {
+        bool isTime = messages is [(byte)PeerMessageKind.CausalTime, ..]
+            && messages.Length == FrameBytes - PeerFrame.HeaderBytes;
+        timeMs = isTime ? BinaryPrimitives.ReadInt64LittleEndian(messages[PeerFrame.MessageHeaderBytes..]) : 0;
+        return isTime;
+    }
+}

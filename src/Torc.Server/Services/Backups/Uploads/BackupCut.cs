@@ -1,0 +1,89 @@
+using Torc.Core.Maps;
+using Torc.Server.Platform.Runtime;
+using Torc.Server.Services.Backups.Repository;
+
+namespace Torc.Server.Services.Backups.Uploads;
+
+/// <summary>A node's logs with exactly the turns before a causal time, which is null if the clock was wrong.</summary>
+internal sealed record CutLogs(LogState[] States, long? CutMs);
+
+/// <summary>
+/// Cuts a node's logs for one backup at the same causal time as the other nodes. The node lists its segments, marks its
+/// turns from then on, and reports that it is ready. When all nodes are, the scheduler adds the time to the request.
+/// </summary>
+/// <remarks>
+/// The time cannot be chosen in advance: a node may see the request late, and it cannot cut its logs in the past,
+/// because compaction may have removed the rows of that time. A node that is too late anyway uses a time of its own.
+/// </remarks>
+internal sealed class BackupCut(string backupId, NodeLogs logs)
+{
+    private const int PollMs = 200;
+
+    /// <summary>Twice as long as the scheduler waits for a busy node.</summary>
+    private const long WaitMicrosMax = 120_000_000;
+
+    private CutLogs? _result;
+    private long _earliestMs;
+
+    internal string BackupId => backupId;
+
+    /// <summary>By shard. The caller starts them when it lists the segments, and stops them.</summary>
+    internal TurnMarks[] Marks { get; } = new TurnMarks[logs.Count];
+
+    /// <summary>See <see cref="NodeOutcome.EarliestCutMs"/>. Any thread may read it.</summary>
+    internal long? EarliestMs => Volatile.Read(ref _earliestMs) is > 0 and long ms ? ms : null;
+
+    /// <summary>A repeated upload keeps the cut of the first attempt, as long as its segments still exist.</summary>
+    /// <param name="start">The logs when the marks began. The caller holds all segments from then on.</param>
+    /// <param name="whileWaiting">Keeps the archive going.</param>
+    internal async Task<CutLogs> Take(BackupFolder folder, LogState[] start, Func<Task> whileWaiting)
+    {
+        if (_result is not null && _result.States.All(cut => !Sequences(cut).Except(Sequences(start[cut.Shard])).Any()))
+            return _result;
+        long cutMs = logs.Clock.Read() + 1;
+        Volatile.Write(ref _earliestMs, cutMs);
+        if (start[0].Map.Nodes.Count > 1)
+            cutMs = Math.Max(cutMs, await AgreedMs(folder, whileWaiting) ?? 0);
+
+        // From here on no turn gets an earlier time.
+        bool isCausal = logs.Clock.Observe(cutMs) >= cutMs;
+        LogState[] states = new LogState[start.Length];
+        foreach (LogState before in start)
+        {
+            states[before.Shard] = await Cut(before, cutMs, folder.Cancelled);
+            isCausal &= states[before.Shard].IsCausalSince(before) && !Marks[before.Shard].IsOverrun;
+        }
+        logs.Held.ThrowIfLost();
+        return _result = new CutLogs(states, isCausal ? cutMs : null);
+    }
+
+    private static IEnumerable<long> Sequences(LogState log) => log.Segments.Select(static segment => segment.Sequence);
+
+    private async Task<long?> AgreedMs(BackupFolder folder, Func<Task> whileWaiting)
+    {
+        long deadline = HostClock.MonotonicMicros + WaitMicrosMax;
+        while (true)
+        {
+            BackupRequest? order = await folder.Find<BackupRequest>(BackupFolder.FileOf(BackupFolder.Orders, backupId));
+            if (order is not { CutMs: null } || HostClock.MonotonicMicros > deadline)
+                return order?.CutMs;
+            await whileWaiting();
+            await Task.Delay(PollMs, folder.Cancelled);
+        }
+    }
+
+    private async Task<LogState> Cut(LogState before, long cutMs, CancellationToken cancelled)
+    {
+        LogState log = await logs.Look(before.Shard, (_, now) =>
+        {
+            long end = now.EndOffset;
+            List<(long AtMs, ClusterMap Map)> maps = Marks[now.Shard].Take(cutMs - 1, ref end).Maps;
+            return now with { EndOffset = end, Map = maps.FindLast(map => map.AtMs < cutMs).Map ?? before.Map };
+        }, cancelled);
+        return log with
+        {
+            Whole = [.. log.Whole.Intersect(before.Whole)],
+            Segments = NodeLogs.Union(logs.Needed(before), logs.Since(before.EndOffset, log)),
+        };
+    }
+}
