@@ -109,6 +109,9 @@ public enum NodeEventKind
 
     /// <summary>The hints of Partition were corrupt, and were discarded. Count: how many.</summary>
     HintsDiscarded,
+
+    /// <summary>Partition starts (Count 1) or stops (Count 0) counting toward the local levels only.</summary>
+    LocalSyncChanged,
 }
 
 /// <summary>

@@ -236,6 +236,12 @@ public sealed class TorcNode
     /// </summary>
     public bool IsCompleteHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsInSync(partition);
 
+    /// <summary>Whether this node's replica is not in sync, but counts toward the local consistency levels.</summary>
+    public bool IsLocallyInSyncHere(int partition) => _shards[ShardOf(partition)]?.IsLocallyInSync(partition) == true;
+
+    public bool CanServeHere(int partition, bool isLocal) =>
+        IsCompleteHere(partition) || (isLocal && IsLocallyInSyncHere(partition));
+
     /// <summary>
     /// When a shard last deleted a delivered hint, or 0 if it has not in this run. The caller must hold the shard's
     /// lock.
@@ -243,7 +249,8 @@ public sealed class TorcNode
     public long LastHintDeliveredMs(int shard) => Shards[shard].Hints.LastDeliveredMs;
 
     /// <summary>Returns the node that would coordinate the request now.</summary>
-    internal int CoordinatorOf(Request request) => Router.Coordinator(View, request.RoutedKind, request.Partition, IsCompleteHere(request.Partition), request.IsLocal);
+    internal int CoordinatorOf(Request request) => Router.Coordinator(
+        View, request.RoutedKind, request.Partition, CanServeHere(request.Partition, request.IsLocal), request.IsLocal);
 
     /// <summary>
     /// Whether a coordinator may have to wait for other replicas. The coordinator may have a newer map with more

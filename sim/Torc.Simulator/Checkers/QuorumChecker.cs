@@ -33,16 +33,17 @@ public sealed record WriteDecided(long StartedMicros, long DecidedMicros, int Co
 public sealed class QuorumChecker
 {
     private const int Invariant = 3;
-    private readonly Dictionary<(int Node, int Partition), List<(long AtMicros, bool Complete)>> _completeness = [];
+    private readonly Dictionary<(int Node, int Partition, bool IsLocal), List<(long, bool)>> _completeness = [];
     private readonly List<Violation> _violations = [];
 
     public IReadOnlyList<Violation> Violations => _violations;
 
     /// <summary>A replica became complete or incomplete. Unless told, a replica is incomplete.</summary>
-    public void SetComplete(int node, int partition, bool complete, long atMicros)
+    /// <remarks>With <paramref name="isLocal"/>, the change concerns the local consistency levels only.</remarks>
+    public void SetComplete(int node, int partition, bool complete, long atMicros, bool isLocal = false)
     {
-        if (!_completeness.TryGetValue((node, partition), out List<(long AtMicros, bool Complete)>? changes))
-            _completeness[(node, partition)] = changes = [];
+        if (!_completeness.TryGetValue((node, partition, isLocal), out List<(long, bool)>? changes))
+            _completeness[(node, partition, isLocal)] = changes = [];
         changes.Add((atMicros, complete));
     }
 
@@ -53,7 +54,8 @@ public sealed class QuorumChecker
         {
             if (!write.Sets.Members.Contains(node))
                 Report(write, $"counted node {node}, which is no replica");
-            else if (!write.Sets.IsNewcomer(node) && !WasComplete(node, write))
+            else if (!write.Sets.IsNewcomer(node) && !WasComplete(node, write, isLocal: false)
+                && !(Levels.IsLocal(write.Level) && WasComplete(node, write, isLocal: true)))
                 Report(write, $"counted node {node}, which was incomplete");
             if (!nodes.Add(node))
                 Report(write, $"counted node {node} twice");
@@ -98,9 +100,9 @@ public sealed class QuorumChecker
         _violations.Add(new Violation(Invariant, $"{write}: {what}"));
 
     /// <summary>A copy that stops counting in the instant in which the write began counted at its beginning: both may be of one turn, in either order.</summary>
-    private bool WasComplete(int node, WriteDecided write)
+    private bool WasComplete(int node, WriteDecided write, bool isLocal)
     {
-        if (!_completeness.TryGetValue((node, write.Partition), out List<(long AtMicros, bool Complete)>? changes))
+        if (!_completeness.TryGetValue((node, write.Partition, isLocal), out List<(long, bool)>? changes))
             return false;
         bool before = false;
         foreach ((long at, bool complete) in changes)

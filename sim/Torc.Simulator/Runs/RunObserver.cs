@@ -60,7 +60,10 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         _nodes[node] = torc;
         _damaged.Remove(node);
         for (int partition = 0; partition < torc.PartitionCount; partition++)
+        {
             Quorums.SetComplete(torc.Identity.Self.Id, partition, torc.IsCompleteHere(partition), queue.NowMicros);
+            Quorums.SetComplete(torc.Identity.Self.Id, partition, false, queue.NowMicros, isLocal: true);
+        }
         MarkRecovered(node);
     }
 
@@ -121,6 +124,10 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
             case NodeEventKind.PartitionComplete:
                 Quorums.SetComplete(identity.Self.Id, happened.Partition, true, queue.NowMicros);
                 MarkRecovered(node);
+                break;
+            case NodeEventKind.LocalSyncChanged:
+                Quorums.SetComplete(
+                    identity.Self.Id, happened.Partition, happened.Count == 1, queue.NowMicros, isLocal: true);
                 break;
             case NodeEventKind.PartitionIncomplete:
                 Quorums.SetComplete(identity.Self.Id, happened.Partition, false, queue.NowMicros);

@@ -68,7 +68,7 @@ internal static class FunctionCommands
         Name = "function|" + name,
         Arity = arity,
         Kind = CommandKind.Plan,
-        MakePlan = step is null ? null : () => new FunctionPlan(step),
+        MakePlan = step is null ? null : () => isWrite ? new FunctionPlan(step) : new FunctionReadPlan(step),
         Flags = CommandFlags.NoScript | (isWrite ? CommandFlags.Write : CommandFlags.None),
         Categories = isWrite ? Writing : Categories,
         Level = ClusterLevel.Collections,

@@ -9,16 +9,51 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 internal delegate void FunctionStep(PlanContext context, FunctionTable functions);
 
+/// <summary>Reads the libraries, and answers with a step that changes nothing.</summary>
+internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
+{
+    private ScriptLookup? _lookup;
+
+    public override void Start(PlanContext context) =>
+        _lookup = new ScriptLookup(context, InternalCommands.Row, ScriptStore.Functions);
+
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (!ReplyReader.IsError(reply))
+        {
+            step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply));
+        }
+        else if (!_lookup!.TryAgain(context, reply))
+        {
+            context.Reply.Write(reply);
+            context.Finish();
+        }
+    }
+}
+
 /// <summary>Reads the libraries, takes a step, and answers when its changes are made and this node knows them: CLIENT PAUSE asks it what a function may do.</summary>
 internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
 {
-    private bool _isRead, _isChanged;
+    private Phase _phase;
+
+    private enum Phase
+    {
+        Reading,
+        Changing,
+        Spreading,
+        Rereading,
+    }
 
     public override void Start(PlanContext context) => ScriptStore.Issue(context, InternalCommands.Row, ScriptStore.Functions);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_isChanged)
+        if (_phase == Phase.Spreading)
+        {
+            _phase = Phase.Rereading;
+            Start(context);
+        }
+        else if (_phase == Phase.Rereading)
         {
             if (!ReplyReader.IsError(reply))
                 ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply);
@@ -30,14 +65,19 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
             context.Reply.Write(reply);
             context.Finish();
         }
-        else if (!_isRead)
+        else if (_phase == Phase.Reading)
         {
-            _isRead = true;
+            _phase = Phase.Changing;
             step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply));
+        }
+        else if (context.Outstanding == 0 && ScriptStore.IsReadLocally(context))
+        {
+            _phase = Phase.Spreading;
+            ScriptStore.Spread(context, ScriptStore.Functions);
         }
         else if (context.Outstanding == 0)
         {
-            _isChanged = true;
+            _phase = Phase.Rereading;
             Start(context);
         }
     }

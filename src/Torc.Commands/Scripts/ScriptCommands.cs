@@ -141,10 +141,30 @@ internal static class ScriptCommands
             context.Reply.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO"u8);
     }
 
-    private sealed class LoadPlan : CommandPlan
+    /// <summary>A change of the stored scripts. Its start writes the reply for a success.</summary>
+    private abstract class ChangePlan : CommandPlan
     {
-        private string _hash = "";
+        private bool _isStored;
 
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        {
+            if (!_isStored && ReplyReader.IsError(reply))
+            {
+                context.Reply.Clear();
+                context.Reply.Write(reply);
+            }
+            else if (!_isStored && ScriptStore.IsReadLocally(context))
+            {
+                _isStored = true;
+                ScriptStore.Spread(context, ScriptStore.Scripts);
+                return;
+            }
+            context.Finish();
+        }
+    }
+
+    private sealed class LoadPlan : ChangePlan
+    {
         public override void Start(PlanContext context)
         {
             if (!CompiledScript.TryCompile(
@@ -155,56 +175,75 @@ internal static class ScriptCommands
                 return;
             }
             context.Session.Node.Scripts.Add(script);
-            _hash = script.Hash;
-            ScriptStore.Issue(context, "hsetnx", ScriptStore.Scripts, ScriptStore.Bytes(_hash), context.Arguments[2].ToArray());
+            byte[] hash = ScriptStore.Bytes(script.Hash);
+            context.Reply.Bulk(hash);
+            ScriptStore.Issue(context, "hsetnx", ScriptStore.Scripts, hash, context.Arguments[2].ToArray());
+        }
+    }
+
+    private sealed class FlushPlan : ChangePlan
+    {
+        public override void Start(PlanContext context)
+        {
+            context.Session.Node.Scripts.Clear();
+            context.Reply.Ok();
+            ScriptStore.Issue(context, "del", ScriptStore.Scripts);
+        }
+    }
+
+    /// <summary>Looks up the hashes that this node has not cached, one after another.</summary>
+    private sealed class ExistsPlan : CommandPlan
+    {
+        private ScriptLookup? _lookup;
+        private int _next = 2;
+
+        public override void Start(PlanContext context)
+        {
+            context.Reply.ArrayHeader(context.Arguments.Count - _next);
+            Continue(context);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
-            if (ReplyReader.IsError(reply))
+            if (!ReplyReader.IsError(reply))
+            {
                 context.Reply.Write(reply);
-            else
-                context.Reply.Bulk(ScriptStore.Bytes(_hash));
-            context.Finish();
-        }
-    }
-
-    private sealed class ExistsPlan : PartsPlan
-    {
-        private bool[] _isKnown = [];
-
-        public override void Start(PlanContext context)
-        {
-            _isKnown = new bool[context.Arguments.Count - 2];
-            Begin(context, _isKnown.Length);
+                Continue(context);
+            }
+            else if (!_lookup!.TryAgain(context, reply))
+            {
+                context.Reply.Clear();
+                context.Reply.Write(reply);
+                context.Finish();
+            }
         }
 
-        protected override void Issue(PlanContext context, int part)
+        private void Continue(PlanContext context)
         {
-            string hash = ScriptCall.HashOf(context.Arguments[part + 2]);
-            _isKnown[part] = context.Session.Node.Scripts.TryFind(hash, out _);
-            ScriptStore.Issue(context, "hexists", ScriptStore.Scripts, ScriptStore.Bytes(hash));
-        }
-
-        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) => _isKnown[part] |= ReplyReader.IntegerOf(reply) == 1;
-
-        protected override void OnAllDone(PlanContext context)
-        {
-            context.Reply.ArrayHeader(_isKnown.Length);
-            foreach (bool isKnown in _isKnown)
-                context.Reply.Integer(isKnown ? 1 : 0);
+            while (_next < context.Arguments.Count)
+            {
+                string hash = ScriptCall.HashOf(context.Arguments[_next++]);
+                if (!context.Session.Node.Scripts.TryFind(hash, out _))
+                {
+                    _lookup = new ScriptLookup(context, "hexists", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+                    return;
+                }
+                context.Reply.Integer(1);
+            }
             context.Finish();
         }
     }
 
     private sealed class ShowPlan : CommandPlan
     {
+        private ScriptLookup? _lookup;
+
         public override void Start(PlanContext context)
         {
             string hash = ScriptCall.HashOf(context.Arguments[2]);
             if (!context.Session.Node.Scripts.TryFind(hash, out CompiledScript? script))
             {
-                ScriptStore.Issue(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+                _lookup = new ScriptLookup(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(hash));
                 return;
             }
             context.Reply.Bulk(script.Source.Span);
@@ -213,28 +252,12 @@ internal static class ScriptCommands
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
+            if (_lookup!.TryAgain(context, reply))
+                return;
             if (ReplyReader.IsNull(reply))
                 context.Reply.Error(ScriptCall.NoScript);
             else
                 context.Reply.Write(reply);
-            context.Finish();
-        }
-    }
-
-    private sealed class FlushPlan : CommandPlan
-    {
-        public override void Start(PlanContext context)
-        {
-            context.Session.Node.Scripts.Clear();
-            ScriptStore.Issue(context, "del", ScriptStore.Scripts);
-        }
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            if (ReplyReader.IsError(reply))
-                context.Reply.Write(reply);
-            else
-                context.Reply.Ok();
             context.Finish();
         }
     }

@@ -22,7 +22,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private ExternalCommands? _external;
     private LockRenewal? _renewal;
     private long _cpuNanos; // of the current run
-    private int _turnPart = -1, _lookPart = -1;
+    private int _turnPart = -1;
+    private ScriptLookup? _lookup; // until it is answered
     private long _startedMicros;
     private int? _seed; // the same for all runs
     private RunningScript? _running;
@@ -44,12 +45,13 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         Request call = context.Call;
         if (ScriptCall.IsOfFunction(call.Spec))
         {
-            _lookPart = ScriptStore.Issue(context, InternalCommands.Row, ScriptStore.Functions);
+            _lookup = new ScriptLookup(context, InternalCommands.Row, ScriptStore.Functions);
             return;
         }
         bool isByHash = call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
         if (isByHash && !Cache.TryFind(call.Arguments[1], out _))
-            _lookPart = ScriptStore.Issue(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(ScriptCall.HashOf(call.Arguments[1])));
+            _lookup = new ScriptLookup(
+                context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(ScriptCall.HashOf(call.Arguments[1])));
         else
             Begin();
     }
@@ -65,9 +67,11 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (part == _lookPart)
+        if (_lookup is not null)
         {
-            _lookPart = -1;
+            if (_lookup.TryAgain(context, reply))
+                return;
+            _lookup = null;
             OnLooked(reply);
         }
         else if (part == _turnPart)

@@ -17,12 +17,28 @@ internal static class ScriptStore
     public static ReadOnlySpan<byte> Functions => "functions"u8;
 
     /// <summary>Issues a command about one of them; returns its number.</summary>
-    public static int Issue(PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments)
+    public static int Issue(PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments) =>
+        Issue(context, ConsistencyLevel.Quorum, command, key, arguments);
+
+    public static bool IsReadLocally(PlanContext context) =>
+        context.Session.View.Map is { DataCentreCount: > 1, Level: >= ClusterLevel.LocalScripts };
+
+    /// <summary>
+    /// Follows a change with a read whose repairs bring it to a quorum in every data center. The caller ignores an
+    /// error, because a data center that is away must not prevent changes, and catches up when it returns.
+    /// </summary>
+    public static void Spread(PlanContext context, ReadOnlySpan<byte> key) =>
+        Issue(context, ConsistencyLevel.EachQuorum, "exists", key, []);
+
+    public static int Issue(
+        PlanContext context, ConsistencyLevel readLevel, string command, ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte[]> arguments)
     {
         Request request = context.NewRequest(command);
         request.Keyspace = KeyspaceSettings.SystemId;
         request.Protocol = Torc.Protocols.Resp.RespProtocol.Resp2;
-        request.ReadLevel = request.WriteLevel = ConsistencyLevel.Quorum;
+        request.ReadLevel = readLevel;
+        request.WriteLevel = ConsistencyLevel.Quorum;
         request.Arguments.Add(key);
         foreach (byte[] argument in arguments)
             request.Arguments.Add(argument);

@@ -156,6 +156,12 @@ public static class ClusterLevel
     /// <summary>From this level on nodes exchange the causal time by which a restore cuts all logs.</summary>
     public const byte CausalCuts = 9;
 
+    /// <summary>From this level on a replica can be in sync for the local consistency levels only.</summary>
+    public const byte LocalCatchUp = 9;
+
+    /// <summary>From this level on each data center reads functions and scripts from its own replicas.</summary>
+    public const byte LocalScripts = 9;
+
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 

@@ -15,6 +15,15 @@ public static class CompletionRule
     public static bool MeetsLocalQuorums(int near, int nearComplete) =>
         near == 0 || nearComplete > Levels.LeftOutByQuorum(near);
 
+    /// <summary>
+    /// Whether the replica has every write that a quorum of its data center has acknowledged, and so may count toward
+    /// the local levels. Having pulled from all others there is not enough, unlike in <see cref="IsComplete"/>: a write
+    /// that they have lost too may still exist in another data center.
+    /// </summary>
+    /// <param name="near">The replicas in the data center, including this one.</param>
+    /// <param name="nearInSync">Those pulled from that were in sync, at least locally.</param>
+    public static bool IsLocallyComplete(int near, int nearInSync) => nearInSync > Levels.LeftOutByQuorum(near);
+
     /// <summary>Whether a whole copy that stays in a set which shrinks has pulled from so many complete others that together with it no quorum is without one of them.</summary>
     /// <param name="replicas">Of the set, or of its part in a data centre.</param>
     /// <param name="complete">Pulled from.</param>

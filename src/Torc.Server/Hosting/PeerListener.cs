@@ -27,7 +27,7 @@ internal sealed class PeerListener(
     /// <summary>The memory limit of the process, which sizes the buffers of new links.</summary>
     internal Func<long> MemoryBytes { get; init; } = static () => long.MaxValue;
 
-    internal required CausalClock Clock { get; init; }
+    internal CausalClock? Clock { get; init; }
 
     /// <summary>A connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)

@@ -72,7 +72,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
         foreach (ushort partition in partitions)
         {
             int replica = Router.Coordinator(
-                view, CommandKind.PartitionCount, partition, node.IsCompleteHere(partition), isLocal);
+                view, CommandKind.PartitionCount, partition, node.CanServeHere(partition, isLocal), isLocal);
             if (replica == Router.None)
             {
                 _ungrouped.Add(partition);

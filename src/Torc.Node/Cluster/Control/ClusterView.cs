@@ -66,6 +66,11 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>The map by which it answers requests, as it or a voter has reported; 0 while unknown.</summary>
     public ulong MapEpoch { get; init; }
 
+    /// <summary>By partition: the replica is incomplete, but counts toward the local consistency levels.</summary>
+    public ImmutableArray<bool> LocallyInSync { get; init; } = [];
+
+    public bool IsLocallyInSync(int partition) => partition < LocallyInSync.Length && LocallyInSync[partition];
+
     public bool IsComplete(int partition) => (uint)partition >= (uint)Incomplete.Length || !Incomplete[partition];
 }
 
@@ -150,10 +155,15 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>Whether a peer's copy of a partition counts towards a level; for this node ask the shard.</summary>
     public bool IsPeerComplete(ushort node, int partition) => PeerOf(node) is { } peer && peer.IsComplete(partition);
 
+    /// <summary>Like <see cref="IsPeerComplete"/>, but a local level also takes a locally in-sync replica.</summary>
+    public bool CanPeerServe(ushort node, int partition, bool isLocal) =>
+        PeerOf(node) is { } peer && (peer.IsComplete(partition) || (isLocal && peer.IsLocallyInSync(partition)));
+
     /// <summary>Whether both views give every key the same coordinator for read-modify-writes and locks.</summary>
     internal bool HasSameCoordinators(ClusterView other) =>
         Map == other.Map && ClockIsTrusted == other.ClockIsTrusted && Peers.Length == other.Peers.Length
         && Peers.Zip(other.Peers).All(static pair => pair.First.IsUp == pair.Second.IsUp
+            && pair.First.LocallyInSync == pair.Second.LocallyInSync
             && pair.First.Reluctance == pair.Second.Reluctance && pair.First.Incomplete == pair.Second.Incomplete);
 
     /// <summary>Nothing that decisions hang on differs.</summary>
@@ -174,6 +184,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         a.Responsiveness == b.Responsiveness && a.ReportedOutages == b.ReportedOutages && a.IsUp == b.IsUp
         && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
         && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
+        && a.LocallyInSync == b.LocallyInSync
         && a.Incomplete == b.Incomplete && a.IsRelayed == b.IsRelayed && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
 
     /// <summary>Offsets are shown to people. One is the difference of two readings in whole milliseconds, and goes to and fro by one.</summary>

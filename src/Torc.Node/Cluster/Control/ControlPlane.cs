@@ -658,6 +658,7 @@ public sealed class ControlPlane
             IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),
             Responsiveness = Stalls.Of(listed.Id),
             HasHints = _reports.KeepsHints(listed.Id),
+            LocallyInSync = _reports.LocallyInSyncOf(listed.Id),
             HasFullDisk = _reports.HasFullDisk(listed.Id),
             HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),
             IsStopping = _heartbeats.IsStopping(listed.Id),

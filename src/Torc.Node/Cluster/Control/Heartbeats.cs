@@ -126,7 +126,8 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     }
 
     private static ulong DigestOf(in HeartbeatMessage status) => StableHash.Combine(
-        StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.IncompleteBits)), (ulong)status.StatusFlags);
+        StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.IncompleteBits)),
+        StableHash.Combine((ulong)status.StatusFlags, StableHash.Hash64(status.LocalBits)));
 
     private HeartbeatMessage Status()
     {
@@ -144,6 +145,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             Log = Positions.Own,
             IncompleteBits = reports.OwnIncompleteBits(),
             BehindBits = reports.OwnBehindBits(),
+            LocalBits = reports.OwnLocalBits(),
         };
     }
 }

@@ -132,6 +132,7 @@ internal sealed class PartialMesh(
             IsRelayed = true,
             IsPresumedNear = member.DataCentre == node.Identity.Self.DataCentre,
             HasHints = status.HasHints,
+            LocallyInSync = status.LocallyInSync,
             HasFullDisk = status.HasFullDisk,
             HasSlowDisk = status.HasSlowDisk,
             IsStopping = status.IsStopping,

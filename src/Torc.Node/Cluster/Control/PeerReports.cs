@@ -13,6 +13,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 {
     private readonly Dictionary<ushort, ImmutableArray<bool>> _incomplete = [];
     private readonly Dictionary<ushort, ImmutableArray<bool>> _behind = [];
+    private readonly Dictionary<ushort, ImmutableArray<bool>> _locallyInSync = [];
     private readonly Dictionary<ushort, ulong> _mapEpochs = [];
     private readonly Dictionary<ushort, byte> _levels = []; // over the present link
     private readonly Dictionary<ushort, int> _outages = [];
@@ -53,6 +54,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         _greeted.Remove(peer);
         _incomplete.Remove(peer);
         _behind.Remove(peer);
+        _locallyInSync.Remove(peer);
         _withHints.Remove(peer);
     }
 
@@ -66,6 +68,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         Take(_stopping, from, heartbeat.IsStopping);
         Take(_incomplete, from, heartbeat.IncompleteBits);
         Take(_behind, from, heartbeat.BehindBits);
+        TakeLocalBits(from, heartbeat.LocalBits);
     }
 
     /// <summary>This node's own flags for the others: one bit per partition up to the last that is incomplete: nothing mostly, and never more than 2 KiB.</summary>
@@ -73,6 +76,18 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 
     /// <summary>The same for copies that have yet to catch up.</summary>
     public ReadOnlySpan<byte> OwnBehindBits() => BitsOf(static (node, partition) => node.IsBehindHere(partition));
+
+    /// <summary>The same for locally in-sync replicas. They are remembered, so that the view shows them too.</summary>
+    public ReadOnlySpan<byte> OwnLocalBits()
+    {
+        ReadOnlySpan<byte> bits = node.View.Map?.DataCentreCount > 1
+            ? BitsOf(static (node, partition) => node.IsLocallyInSyncHere(partition))
+            : default;
+        TakeLocalBits(Self.Id, bits);
+        return bits;
+    }
+
+    public ImmutableArray<bool> LocallyInSyncOf(ushort of) => FlagsOf(_locallyInSync, of);
 
     /// <summary>A member as it last described itself.</summary>
     public NodeInfo Newest(NodeInfo listed) => listed.Id == Self.Id ? Self : _greeted.GetValueOrDefault(listed.Id, listed);
@@ -147,6 +162,14 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         }
         if (changed)
             all[from] = [.. flags];
+    }
+
+    private void TakeLocalBits(ushort from, ReadOnlySpan<byte> bits)
+    {
+        if (bits.IsEmpty)
+            _locallyInSync.Remove(from);
+        else
+            Take(_locallyInSync, from, bits);
     }
 
     private ReadOnlySpan<byte> BitsOf(Func<TorcNode, int, bool> isSet)

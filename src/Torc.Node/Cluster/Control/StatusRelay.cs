@@ -74,6 +74,7 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
     {
         HasSlowDisk = peer.HasSlowDisk,
         HasHints = peer.HasHints,
+        LocallyInSync = peer.LocallyInSync,
         IsStopping = peer.IsStopping,
         HasFullDisk = peer.HasFullDisk,
         ClusterPort = node.ClusterPorts.Of(peer.Node.Id),

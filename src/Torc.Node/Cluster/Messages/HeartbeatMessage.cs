@@ -10,7 +10,8 @@ namespace Torc.Node.Cluster.Messages;
 /// <c>sent at u64 (sender's monotonic microseconds) | wall clock i64 (ms) | map epoch u64 | sync time u32
 /// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
 /// outages) | newest level u8 | log position | incomplete bits blob | behind bits blob</c>. See
-/// <see cref="LogPosition"/> for the log position.
+/// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocalBits"/> follows
+/// unless it is empty.
 /// </remarks>
 public readonly ref struct HeartbeatMessage
 {
@@ -60,6 +61,9 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The same for copies that have yet to catch up before the set of their partition may shrink.</summary>
     public ReadOnlySpan<byte> BehindBits { get; init; }
 
+    /// <summary>The incomplete replicas that count toward the local consistency levels.</summary>
+    public ReadOnlySpan<byte> LocalBits { get; init; }
+
     internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
         | (IsStopping ? StopsFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
 
@@ -75,6 +79,8 @@ public readonly ref struct HeartbeatMessage
         Log.Encode(body);
         body.WriteBlob(IncompleteBits);
         body.WriteBlob(BehindBits);
+        if (!LocalBits.IsEmpty)
+            body.WriteBlob(LocalBits);
         to.End();
     }
 
@@ -100,6 +106,7 @@ public readonly ref struct HeartbeatMessage
             Log = LogPosition.Decode(ref reader),
             IncompleteBits = reader.ReadBlob(),
             BehindBits = reader.ReadBlob(),
+            LocalBits = reader.Complete ? default : reader.ReadBlob(),
         };
         return reader.Complete;
     }

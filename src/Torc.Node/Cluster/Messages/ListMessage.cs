@@ -33,18 +33,24 @@ public readonly ref struct ListReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool Complete { get; private init; }
+    public bool Complete => Sync == SyncByte.InSync;
+
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+
+    private byte Sync { get; init; }
 
     public ulong End { get; private init; }
 
     public ReadOnlySpan<byte> Listing { get; private init; }
 
-    public static ByteWriter Begin(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end)
+    public static ByteWriter Begin(
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end,
+        bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ListReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(complete ? (byte)1 : (byte)0);
+        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
         body.WriteUInt64(end);
         return body;
     }
@@ -56,7 +62,7 @@ public readonly ref struct ListReply
         {
             Operation = reader.ReadUInt64(),
             Status = (ReadStatus)reader.ReadByte(),
-            Complete = reader.ReadByte() != 0,
+            Sync = reader.ReadByte(),
             End = reader.ReadUInt64(),
             Listing = reader.TakeRest(),
         };

@@ -105,7 +105,11 @@ public readonly ref struct ReadReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool Complete { get; private init; }
+    public bool Complete => Sync == SyncByte.InSync;
+
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+
+    private byte Sync { get; init; }
 
     public bool HasData { get; private init; }
 
@@ -119,9 +123,11 @@ public readonly ref struct ReadReply
     /// <summary>The row when <see cref="HasData"/>; absent otherwise.</summary>
     public RowView Row { get; private init; }
 
-    public static void Write(PeerBuffer to, ushort partition, ulong operation, bool complete, bool withData, in RowView row)
+    public static void Write(
+        PeerBuffer to, ushort partition, ulong operation, bool complete, bool withData, in RowView row,
+        bool isLocallyInSync = false)
     {
-        ByteWriter body = Header(to, partition, operation, ReadStatus.Answered, complete, withData);
+        ByteWriter body = Header(to, partition, operation, ReadStatus.Answered, complete, withData, isLocallyInSync);
         body.WriteUInt64(row.Digest);
         body.WriteVersion(row.MaxVersion);
         int lengthAt = body.Length;
@@ -157,7 +163,7 @@ public readonly ref struct ReadReply
         var reader = new ByteReader(body);
         ulong operation = reader.ReadUInt64();
         var status = (ReadStatus)reader.ReadByte();
-        bool complete = reader.ReadByte() != 0;
+        byte sync = reader.ReadByte();
         bool hasData = reader.ReadByte() != 0;
         ulong digest = reader.ReadUInt64();
         Version version = reader.ReadVersion();
@@ -170,7 +176,7 @@ public readonly ref struct ReadReply
         {
             Operation = operation,
             Status = status,
-            Complete = complete,
+            Sync = sync,
             HasData = hasData,
             Digest = digest,
             MaxVersion = version,
@@ -180,12 +186,14 @@ public readonly ref struct ReadReply
         return valid;
     }
 
-    private static ByteWriter Header(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, bool withData)
+    private static ByteWriter Header(
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, bool withData,
+        bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ReadReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(complete ? (byte)1 : (byte)0);
+        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
         body.WriteByte(withData ? (byte)1 : (byte)0);
         return body;
     }

@@ -9,11 +9,14 @@ namespace Torc.Node.Cluster.Messages;
 /// A <see cref="PeerMessageKind.MemberStatuses"/> message is a series of groups, so that members with the same status
 /// cost two bytes each: <c>count u16 | node IDs u16 | map epoch u64</c>. An epoch of 0 withdraws the status. Any other
 /// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk) | cluster port u16 | Sentinel
-/// port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each</c>.
+/// port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each | count u16 | those of them that
+/// are locally in sync</c>.
 /// </remarks>
 internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomplete)
 {
     private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
+
+    public ImmutableArray<bool> LocallyInSync { get; init; } = [];
 
     public bool HasSlowDisk { get; init; }
 
@@ -37,13 +40,8 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomp
             | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)));
         to.WriteUInt16((ushort)status.ClusterPort);
         (status.Sentinel ?? new SentinelInfo(0, 0)).Encode(to);
-        List<ushort> incomplete = [];
-        for (int partition = 0; partition < status.Incomplete.Length; partition++)
-        {
-            if (status.Incomplete[partition])
-                incomplete.Add((ushort)partition);
-        }
-        NumberList.Write(to, CollectionsMarshal.AsSpan(incomplete));
+        WritePartitions(to, status.Incomplete);
+        WritePartitions(to, status.LocallyInSync);
     }
 
     public static bool TryReadGroup(ref ByteReader from, int partitions, out ushort[] nodes, out RelayedStatus? status)
@@ -55,15 +53,12 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomp
             return !from.Failed;
         int flags = from.ReadByte(), clusterPort = from.ReadUInt16();
         SentinelInfo? sentinel = SentinelInfo.Decode(ref from);
-        ushort[] listed = NumberList.Read(ref from);
-        int length = listed.Length == 0 ? 0 : listed.Max() + 1;
-        if (from.Failed || length > partitions)
+        if (!TryReadPartitions(ref from, partitions, out ImmutableArray<bool> incomplete)
+            || !TryReadPartitions(ref from, partitions, out ImmutableArray<bool> locallyInSync))
             return false;
-        var incomplete = new bool[length];
-        foreach (ushort partition in listed)
-            incomplete[partition] = true;
-        status = new RelayedStatus(epoch, length == 0 ? [] : ImmutableCollectionsMarshal.AsImmutableArray(incomplete))
+        status = new RelayedStatus(epoch, incomplete)
         {
+            LocallyInSync = locallyInSync,
             HasSlowDisk = (flags & SlowDiskFlag) != 0,
             HasHints = (flags & HintsFlag) != 0,
             IsStopping = (flags & StoppingFlag) != 0,
@@ -71,6 +66,33 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomp
             ClusterPort = clusterPort,
             Sentinel = sentinel,
         };
+        return true;
+    }
+
+    private static void WritePartitions(ByteWriter to, ImmutableArray<bool> flags)
+    {
+        List<ushort> listed = [];
+        for (int partition = 0; partition < flags.Length; partition++)
+        {
+            if (flags[partition])
+                listed.Add((ushort)partition);
+        }
+        NumberList.Write(to, CollectionsMarshal.AsSpan(listed));
+    }
+
+    private static bool TryReadPartitions(ref ByteReader from, int partitions, out ImmutableArray<bool> flags)
+    {
+        flags = [];
+        ushort[] listed = NumberList.Read(ref from);
+        if (from.Failed || listed.Length == 0)
+            return !from.Failed;
+        int length = listed.Max() + 1;
+        if (length > partitions)
+            return false;
+        var isListed = new bool[length];
+        foreach (ushort partition in listed)
+            isListed[partition] = true;
+        flags = ImmutableCollectionsMarshal.AsImmutableArray(isListed);
         return true;
     }
 }

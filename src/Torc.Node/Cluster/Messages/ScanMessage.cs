@@ -34,12 +34,14 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
 /// </summary>
 public static class ScanReply
 {
-    public static void Write(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end, Version floor, int count, ReadOnlySpan<byte> entries)
+    public static void Write(
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end, Version floor,
+        int count, ReadOnlySpan<byte> entries, bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ScanReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(complete ? (byte)1 : (byte)0);
+        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
         body.WriteUInt64(end);
         body.WriteVersion(floor);
         body.WriteUInt32((uint)count);
@@ -65,7 +67,7 @@ public static class ScanReply
         {
             Operation = reader.ReadUInt64(),
             Status = (ReadStatus)reader.ReadByte(),
-            Complete = reader.ReadByte() != 0,
+            Sync = reader.ReadByte(),
             End = reader.ReadUInt64(),
             FlushVersion = reader.ReadVersion(),
             Count = (int)reader.ReadUInt32(),
@@ -81,7 +83,11 @@ public readonly ref struct ScanReplyView
 
     public ReadStatus Status { get; init; }
 
-    public bool Complete { get; init; }
+    public bool Complete => Sync == SyncByte.InSync;
+
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+
+    internal byte Sync { get; init; }
 
     public ulong End { get; init; }
 

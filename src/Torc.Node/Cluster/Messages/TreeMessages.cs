@@ -35,16 +35,22 @@ public readonly ref struct TreeRootsReply
 {
     public ulong Operation { get; private init; }
 
-    public bool Complete { get; private init; }
+    public bool Complete => Sync == SyncByte.InSync;
+
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+
+    private byte Sync { get; init; }
 
     /// <summary>What follows: the asker knows whether it begins with floors.</summary>
     public ReadOnlySpan<byte> Rest { get; private init; }
 
-    public static ByteWriter Begin(PeerBuffer to, ushort partition, in TreeRootsMessage question, bool complete, in Torc.Core.Repair.ReplicaWatermark floor)
+    public static ByteWriter Begin(
+        PeerBuffer to, ushort partition, in TreeRootsMessage question, bool complete,
+        in Torc.Core.Repair.ReplicaWatermark floor, bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.TreeRootsReply, partition);
         body.WriteUInt64(question.Operation);
-        body.WriteByte(complete ? (byte)1 : (byte)0);
+        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
         if (question.WantsWatermarks)
         {
             body.WriteUInt64(floor.Floor);
@@ -56,7 +62,12 @@ public readonly ref struct TreeRootsReply
     public static bool TryRead(ReadOnlySpan<byte> body, out TreeRootsReply message)
     {
         var reader = new ByteReader(body);
-        message = new TreeRootsReply { Operation = reader.ReadUInt64(), Complete = reader.ReadByte() != 0, Rest = reader.TakeRest() };
+        message = new TreeRootsReply
+        {
+            Operation = reader.ReadUInt64(),
+            Sync = reader.ReadByte(),
+            Rest = reader.TakeRest(),
+        };
         return !reader.Failed;
     }
 

@@ -116,13 +116,15 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     private const int ActorPlace = 18;
     private const int Bytes = 26;
 
+    public bool IsLocallyInSync { get; init; }
+
     public void Write(PeerBuffer to, ushort partition)
     {
         ByteWriter body = to.Begin(PeerMessageKind.WriteReply, partition);
         Span<byte> bytes = body.GetSpan(Bytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, Operation);
         bytes[StatusPlace] = (byte)Status;
-        bytes[CompletePlace] = Complete ? (byte)1 : (byte)0;
+        bytes[CompletePlace] = SyncByte.Of(Complete, IsLocallyInSync);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[StampPlace..], Winner.Stamp);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[ActorPlace..], Winner.ActorValue);
         body.Advance(Bytes);
@@ -135,7 +137,12 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
         if (body.Length != Bytes || body[StatusPlace] > (byte)WriteStatus.Overlooked)
             return false;
         var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampPlace..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorPlace..]));
-        message = new WriteReply(BinaryPrimitives.ReadUInt64LittleEndian(body), (WriteStatus)body[StatusPlace], body[CompletePlace] != 0, winner);
+        ulong operation = BinaryPrimitives.ReadUInt64LittleEndian(body);
+        byte sync = body[CompletePlace];
+        message = new WriteReply(operation, (WriteStatus)body[StatusPlace], sync == SyncByte.InSync, winner)
+        {
+            IsLocallyInSync = sync == SyncByte.LocallyInSync,
+        };
         return true;
     }
 }

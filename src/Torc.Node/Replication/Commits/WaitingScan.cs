@@ -13,7 +13,7 @@ internal sealed class WaitingScan(Shard shard, Request request) : IBatchWaiter
 {
     public void Resume(ColdRead? finished)
     {
-        bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.IsInSync(request.Partition);
+        bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.CanServe(request);
         shard.Route(request, isStillHere ? shard.View.Self : Router.None);
     }
 

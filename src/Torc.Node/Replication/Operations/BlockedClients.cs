@@ -66,7 +66,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         {
             Request request = operation.Request;
             int coordinator = Router.Coordinator(
-                shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
+                shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
             if (coordinator != shard.View.Self && coordinator != Router.None)
                 operation.DeadlineMicros = shard.Now.MonotonicMicros;
         }

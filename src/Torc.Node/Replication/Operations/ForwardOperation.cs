@@ -318,7 +318,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     }
 
     private int CoordinatorWithout(List<ushort> excluded) => Router.Coordinator(
-        Shard.View, _request.RoutedKind, _request.Partition, Shard.IsInSync(_request.Partition), _request.IsLocal,
+        Shard.View, _request.RoutedKind, _request.Partition, Shard.CanServe(_request), _request.IsLocal,
         CollectionsMarshal.AsSpan(excluded));
 
     /// <param name="next">What <see cref="NextCoordinator"/> gives.</param>

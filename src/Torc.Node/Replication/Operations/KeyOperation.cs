@@ -36,6 +36,10 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         "DAMAGED the record of this key cannot be read from disk, and there is no other replica; run torc inspect for "
         + "details, or write the key again to replace it";
 
+    private const string OnlyLocalError =
+        "UNAVAILABLE this key needs a majority of all replicas at the moment, and this replica has caught up only "
+        + "within its data center; try again, or wait for nodes to come back (torc status lists them)";
+
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
     private bool _hasReadAhead;
@@ -94,7 +98,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             ReplicaSet whole = ReplicaSet.Empty;
             for (int i = 0; i < Replicas.Length; i++)
             {
-                bool counts = Replicas[i] == Shard.View.Self ? Counts(i, Shard.IsInSync(Request.Partition)) : CanAsk(i);
+                bool counts = Replicas[i] == Shard.View.Self ? Counts(i, IsSelfInSync) : CanAsk(i);
                 if (counts)
                     whole = whole.With(i);
             }
@@ -103,14 +107,23 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     }
 
     /// <summary>Whether a peer is up and its answer can count.</summary>
-    public bool CanAsk(int replica) =>
-        Shard.View.IsUp(Replicas[replica]) && Counts(replica, Shard.View.IsPeerComplete(Replicas[replica], Request.Partition));
+    public bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
+        && Shard.View.PeerOf(Replicas[replica]) is { } peer
+        && Counts(replica, peer.IsComplete(Request.Partition), peer.IsLocallyInSync(Request.Partition));
 
     /// <summary>Whether a replica's data counts toward a quorum; see <see cref="JointRules"/>.</summary>
-    public bool Counts(int replica, bool complete) => JointRules.Counts(Map, Request.Partition, Replicas[replica], complete);
+    public bool Counts(int replica, bool complete, bool isLocallyInSync = false) =>
+        JointRules.Counts(Map, Request.Partition, Replicas[replica], complete || (isLocallyInSync && HasLocalQuorums));
+
+    /// <summary>Every quorum of this operation lies within this data center.</summary>
+    protected virtual bool HasLocalQuorums => Request.IsLocal;
+
+    /// <summary>The local replica has caught up far enough to count toward this operation's quorums.</summary>
+    public bool IsSelfInSync =>
+        Shard.IsInSync(Request.Partition) || (Shard.IsLocallyInSync(Request.Partition) && HasLocalQuorums);
 
     /// <summary>This node is an in-sync replica of the partition.</summary>
-    public bool MayCoordinate => Map.IsReplica(Request.Partition, Shard.View.Self) && Shard.IsInSync(Request.Partition);
+    public bool MayCoordinate => Map.IsReplica(Request.Partition, Shard.View.Self) && IsSelfInSync;
 
     /// <summary>The quorum that a consistency level requires for this key, with this node as the coordinator.</summary>
     public QuorumRule RuleOf(ConsistencyLevel level) => JointRules.Of(Map, level, Request.Partition, Shard.View.Self);
@@ -168,6 +181,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         Reset();
         switch (isNext ? Shard.Gate.EnterFirst(this) : Shard.Gate.Enter(this))
         {
+            case KeyGate.Entry.Entered when Shard.IsLocallyInSync(request.Partition):
+                Start(); // the operation may have taken over from one with local quorums
+                break;
             case KeyGate.Entry.Entered:
                 OnStart();
                 break;
@@ -214,6 +230,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             return;
         if (MayCoordinate || HasStartedHere)
             OnStart();
+        else if (Shard.CanServe(Request) && IsUnstarted)
+            Refuse(OnlyLocalError); // rerouting would bring the request back here
         else
             OnMovedAway(); // the operation ahead may have been rerouted, and this one must not overtake it
     }

@@ -78,7 +78,7 @@ internal sealed class KeyQueues(Shard shard)
         {
             // Behind a transaction, a request stays with this coordinator, so that later ones cannot overtake it.
             bool stays = reason is not (WaitReason.Proposal or WaitReason.Fence)
-                && shard.IsReplicaOf(request.Partition) && shard.IsInSync(request.Partition);
+                && shard.IsReplicaOf(request.Partition) && shard.CanServe(request);
             shard.Route(request, stays ? shard.View.Self : Router.None);
         }
     }

@@ -193,7 +193,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             MergeRow(reply.Row);
         if (RowChanges.TryFind(reply.Row.Changes, _requestId, out _))
             _idsWithRequest = reply.Row.Changes.ToArray();
-        bool counts = operation.Counts(replica, reply.Complete);
+        bool counts = operation.Counts(replica, reply.Complete, reply.IsLocallyInSync);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
@@ -232,7 +232,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.Complete));
+        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.Complete, reply.IsLocallyInSync));
         Decide();
     }
 
@@ -549,7 +549,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 return false;
             }
             if (applied.Outcome == ApplyOutcome.Applied)
-                _quorum.RepairAcknowledged(replica, Shard.IsInSync(operation.Request.Partition));
+                _quorum.RepairAcknowledged(replica, operation.IsSelfInSync);
             else
                 Skip(replica);
         }

@@ -28,6 +28,8 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// </summary>
     protected abstract ConsistencyLevel ReadLevel { get; }
 
+    protected override bool HasLocalQuorums => Levels.IsLocal(ReadLevel) && Levels.IsLocal(EffectiveWriteLevel);
+
     /// <summary>No failure proves that nothing was applied.</summary>
     protected virtual bool MayBeApplied => WasSent;
 

@@ -115,7 +115,7 @@ internal sealed class RequestRouting(Shard shard)
         bool forwarded = request.Session is null && request.Owner is null;
         if (chosen == Router.None && request.Kind == CommandKind.Lock)
             chosen = shard.LockLocations.Locate(request);
-        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
+        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
             || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
@@ -246,5 +246,5 @@ internal sealed class RequestRouting(Shard shard)
     /// The sender may judge node health differently, so any in-sync replica runs the requests that it is sent.
     /// </summary>
     private bool CanRunForwarded(Request request) =>
-        shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.IsInSync(request.Partition) && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
+        shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request) && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
 }

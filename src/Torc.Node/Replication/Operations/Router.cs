@@ -65,7 +65,7 @@ public static class Router
                 continue;
             bool qualifies = node == view.Self
                 ? selfComplete && (view.ClockIsTrusted || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
-                : view.IsUp(node) && view.IsPeerComplete(node, partition);
+                : view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (!qualifies)
                 continue;
             int reluctance = view.ReluctanceOf(node);
@@ -100,7 +100,7 @@ public static class Router
         int count = 0;
         foreach (ushort node in replicas)
         {
-            bool qualifies = node != view.Self && view.IsUp(node) && view.IsPeerComplete(node, partition);
+            bool qualifies = node != view.Self && view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (qualifies && map.DataCentreOf(node) == map.DataCentreOf((ushort)nearest) && view.ReluctanceOf(node) == view.ReluctanceOf((ushort)nearest))
                 alike[count++] = node;
         }

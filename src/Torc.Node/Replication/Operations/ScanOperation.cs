@@ -63,7 +63,7 @@ internal sealed class ScanOperation : Operation, IResumable
     {
         if (previous.EpochOf(_request.Partition) == map.EpochOf(_request.Partition))
             return;
-        if (!map.IsReplica(_request.Partition, Shard.View.Self) || !Shard.IsInSync(_request.Partition))
+        if (!map.IsReplica(_request.Partition, Shard.View.Self) || !Shard.CanServe(_request))
         {
             End();
             Shard.Route(_request);
@@ -101,7 +101,7 @@ internal sealed class ScanOperation : Operation, IResumable
             Shard.Park(this, cold);
             return;
         }
-        if (_scan.MetDamage && (Replicas.Length == 1 || !Shard.IsInSync(_request.Partition)))
+        if (_scan.MetDamage && (Replicas.Length == 1 || !Shard.CanServe(_request)))
         {
             if (Replicas.Length == 1)
             {
@@ -123,7 +123,8 @@ internal sealed class ScanOperation : Operation, IResumable
         int replica = Replicas.IndexOf(from);
         if (replica < 0 || _answered.Contains(replica))
             return;
-        if (reply.Status != ReadStatus.Answered || !Counts(replica, reply.Complete))
+        bool canServe = reply.Complete || (reply.IsLocallyInSync && _request.IsLocal);
+        if (reply.Status != ReadStatus.Answered || !Counts(replica, canServe))
         {
             AskInsteadOf(replica);
             return;
@@ -208,7 +209,7 @@ internal sealed class ScanOperation : Operation, IResumable
         JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], complete);
 
     private bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
-        && Counts(replica, Shard.View.IsPeerComplete(Replicas[replica], _request.Partition));
+        && Counts(replica, Shard.View.CanPeerServe(Replicas[replica], _request.Partition, _request.IsLocal));
 
     private void Refuse()
     {
@@ -216,7 +217,7 @@ internal sealed class ScanOperation : Operation, IResumable
         for (int replica = 0; replica < Replicas.Length; replica++)
         {
             bool isSelf = Replicas[replica] == Shard.View.Self;
-            if (isSelf ? Shard.IsInSync(_request.Partition) : CanAsk(replica))
+            if (isSelf ? Shard.CanServe(_request) : CanAsk(replica))
                 inSync = inSync.With(replica);
         }
         var shortage = new ReplicaShortage(Shard.View.Map!, _request.Partition, inSync, _passed);

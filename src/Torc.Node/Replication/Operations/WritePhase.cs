@@ -95,7 +95,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         {
             ushort node = replicas[i];
             if (node == Shard.View.Self)
-                _quorum.Acknowledge(i, reflected: true, localWinner, operation.Counts(i, Shard.IsInSync(operation.Request.Partition)));
+                _quorum.Acknowledge(i, reflected: true, localWinner, operation.Counts(i, operation.IsSelfInSync));
             else if (!Shard.View.IsUp(node))
                 FailOver(i);
             else if (relays && Shard.IsRemote(operation.Map, node))
@@ -163,7 +163,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
                 Send(from, isWhole: true);
                 return;
             }
-            _quorum.Acknowledge(replica, reflected: false, newer, operation.Counts(replica, reply.Complete));
+            _quorum.Acknowledge(replica, reflected: false, newer, Counts(replica, reply));
             Decide();
             return;
         }
@@ -172,7 +172,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         if (reply.Status == WriteStatus.Refused)
             _quorum.Fail(replica);
         else
-            _quorum.Acknowledge(replica, isReflected, reply.Winner, operation.Counts(replica, reply.Complete));
+            _quorum.Acknowledge(replica, isReflected, reply.Winner, Counts(replica, reply));
         Decide();
     }
 
@@ -286,4 +286,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
                 return;
         }
     }
+
+    private bool Counts(int replica, in WriteReply reply) =>
+        operation.Counts(replica, reply.Complete, reply.IsLocallyInSync);
 }

@@ -36,7 +36,8 @@ internal sealed class CatchUp(Shard shard)
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
     private readonly List<ushort> _inLog = [];
-    private int _refreshes;
+    private readonly LocalCatchUp _local = new(shard);
+    private int _refreshes, _localExchanges;
     private int _scale = 1;
 
     private int ExchangesMax => shard.Options.ExchangesMax * _scale;
@@ -85,8 +86,10 @@ internal sealed class CatchUp(Shard shard)
     {
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
-            if (Map.IsReplica(partition, node) && shard.IsMemberOf(partition))
-                Refresh(partition, [node]);
+            if (!Map.IsReplica(partition, node) || !shard.IsMemberOf(partition))
+                continue;
+            Refresh(partition, [node]);
+            _local.OnOutageEnded(partition, node);
         }
     }
 
@@ -119,11 +122,14 @@ internal sealed class CatchUp(Shard shard)
     {
         AwaitsTrees = null;
         FinishLoggedExchanges();
+        if (_local.IsEnabled)
+            StartLocalExchanges();
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
             if (_inProgress.Count >= ExchangesMax)
                 break;
             bool isWanted = shard.IsHere(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
+            isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition));
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
         }
@@ -144,6 +150,25 @@ internal sealed class CatchUp(Shard shard)
         }
     }
 
+    /// <summary>These have a limit of their own, because full catch-ups keep their places while they wait.</summary>
+    private void StartLocalExchanges()
+    {
+        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
+        {
+            if (_localExchanges >= shard.Options.ExchangesMax)
+                break;
+            if (!_local.IsDue(partition) || _awaitingLog.ContainsKey(partition))
+                continue;
+            if (_inProgress.GetValueOrDefault(partition) is { IsWaitingForPeers: true } waiting)
+                waiting.Abandon();
+            if (_inProgress.ContainsKey(partition) || !IsReady(partition))
+                continue;
+            _localExchanges++;
+            _local.OnStarted(partition);
+            Start(partition, Array.FindAll(SourcesOf(partition), _local.IsNear), ExchangePurpose.CompleteLocally);
+        }
+    }
+
     /// <summary>
     /// A damaged record was met: an exchange under way may have compared it before, so another has to follow.
     /// </summary>
@@ -161,7 +186,9 @@ internal sealed class CatchUp(Shard shard)
         if (exchange.Purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp or ExchangePurpose.Refresh)
             _scale = exchange.WasAbandoned ? 1 : ScaleAfter(partition);
         bool wasDamaged = _damagedDuringExchange.Remove(partition);
-        if (exchange.Purpose is not (ExchangePurpose.Complete or ExchangePurpose.CatchUp))
+        bool isLocal = exchange.Purpose == ExchangePurpose.CompleteLocally;
+        _localExchanges -= isLocal ? 1 : 0;
+        if (!exchange.EndsByRule && !(isLocal && exchange.IsLocallyComplete))
         {
             _refreshes -= exchange.Purpose == ExchangePurpose.Refresh ? 1 : 0;
             return;
@@ -201,9 +228,16 @@ internal sealed class CatchUp(Shard shard)
         {
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
             // Its floor first: a copy counts only with what the others go by.
-            if (exchange.Purpose == ExchangePurpose.Complete && !shard.GcWatermarks.TryComplete(shard, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
+            if (exchange.Completes
+                && !shard.GcWatermarks.TryComplete(shard, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
                 continue;
             _awaitingLog.Remove(partition);
+            if (exchange.Purpose == ExchangePurpose.CompleteLocally)
+            {
+                shard.Rows.OnComplete(partition);
+                shard.SetLocallyInSync(partition, true);
+                continue;
+            }
             if (exchange.Purpose == ExchangePurpose.Complete)
             {
                 shard.Rows.OnComplete(partition);
@@ -253,7 +287,10 @@ internal sealed class CatchUp(Shard shard)
 
     private void Start(ushort partition, ushort[] sources, ExchangePurpose purpose)
     {
-        var exchange = new ExchangeOperation(shard, partition, sources, Map.ReplicasOf(partition).Length, purpose);
+        int replicas = purpose == ExchangePurpose.CompleteLocally
+            ? Map.ReplicasOf(partition).ToArray().Count(_local.IsNear)
+            : Map.ReplicasOf(partition).Length;
+        var exchange = new ExchangeOperation(shard, partition, sources, replicas, purpose);
         _inProgress.Add(partition, exchange);
         shard.Operations.Add(exchange, shard.Deadline(shard.Options.ExchangeTimeoutMs));
         exchange.Begin();

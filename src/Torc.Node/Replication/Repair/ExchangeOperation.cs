@@ -37,6 +37,9 @@ internal enum ExchangePurpose
 
     /// <summary>The same, on behalf of a garbage floor that is to rise.</summary>
     Hold,
+
+    /// <summary>From the replicas of this data center, once; see <see cref="LocalCatchUp"/>.</summary>
+    CompleteLocally,
 }
 
 /// <summary>Pulls one partition from the given peers.</summary>
@@ -94,7 +97,15 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
 
     /// <summary>The copy does not count yet: it goes by the floors of those that do.</summary>
-    private bool Completes => purpose == ExchangePurpose.Complete;
+    public bool Completes => purpose is ExchangePurpose.Complete or ExchangePurpose.CompleteLocally;
+
+    /// <summary>No peer that it still needs is up.</summary>
+    public bool IsWaitingForPeers => _exchange is null;
+
+    public bool IsLocallyComplete => CompletionRule.IsLocallyComplete(replicas, _finished.And(_completeAtStart).Count);
+
+    private bool IsInSync(bool complete, bool isLocallyInSync) =>
+        complete || (isLocallyInSync && purpose == ExchangePurpose.CompleteLocally);
 
     public bool TryGetTree(byte keyspace, out MerkleTree? tree) => Shard.Trees.TryGetTree(keyspace, partition, out tree);
 
@@ -187,7 +198,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         if (_exchange is not { Step: ExchangeStep.AskPeer } exchange || exchange.Peer != from)
             return;
-        if (reply.Status == ReadStatus.Answered && exchange.PeerListed(reply.End, reply.Complete, reply.Listing))
+        bool isInSync = IsInSync(reply.Complete, reply.IsLocallyInSync);
+        if (reply.Status == ReadStatus.Answered && exchange.PeerListed(reply.End, isInSync, reply.Listing))
             Advance();
         else
             StartOver();
@@ -210,13 +222,14 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         _waitsForLog = _wantsPromises && !TryInherit(ref roots);
         if (_waitsForLog)
             return;
-        if (!reply.Complete)
+        bool isInSync = IsInSync(reply.Complete, reply.IsLocallyInSync);
+        if (!isInSync)
             _peerWatermark = _peerProven = 0;
         Shard.Tombstones.Participant.OnPeerWatermark(partition, _peerWatermark);
         if (Completes)
             Shard.GcWatermarks.ObservePeer(partition, Math.Max(PeerWatermarkMax, _peerWatermark));
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), PeerWatermarkMax);
-        if (exchange.PeerRoots(reply.Complete, roots, new ExchangeWatermarks(own, _peerProven, Completes ? _peerWatermark : 0)))
+        if (exchange.PeerRoots(isInSync, roots, new ExchangeWatermarks(own, _peerProven, Completes ? _peerWatermark : 0)))
             Advance();
         else
             StartOver();
@@ -315,7 +328,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             {
                 case ExchangeStep.AskRoots:
                     _wantsWatermarks = Shard.View.Map!.Level >= ClusterLevel.GarbageFloors;
-                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
+                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && (EndsByRule || Completes);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     break;
                 case ExchangeStep.AskNodes:
@@ -348,7 +361,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// </summary>
     private void Finish(PartitionExchange exchange)
     {
-        if (_wantsWatermarks && exchange.PeerWasComplete && purpose is (ExchangePurpose.Complete or ExchangePurpose.Hold))
+        if (_wantsWatermarks && exchange.PeerWasComplete && (Completes || purpose == ExchangePurpose.Hold))
         {
             _asksAgain = true;
             new TreeRootsMessage(Id, _wantsWatermarks).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
@@ -359,7 +372,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     private void OnWatermarkRechecked(PartitionExchange exchange, in TreeRootsReply reply)
     {
-        bool isSame = reply.TryReadRest(_wantsWatermarks, out ulong floor, out _, out _) && reply.Complete && floor == _peerWatermark;
+        bool isSame = reply.TryReadRest(_wantsWatermarks, out ulong floor, out _, out _) && floor == _peerWatermark
+            && IsInSync(reply.Complete, reply.IsLocallyInSync);
         if (isSame)
             OnPeerFinished(exchange);
         else
@@ -389,7 +403,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// <summary>The exchange with this peer came to nothing.</summary>
     private void StartOver()
     {
-        if (EndsByRule || purpose == ExchangePurpose.Refresh)
+        if (EndsByRule || purpose is ExchangePurpose.Refresh or ExchangePurpose.CompleteLocally)
         {
             _restFailures += EndsByRule && IsComplete() ? 1 : 0;
             Begin();

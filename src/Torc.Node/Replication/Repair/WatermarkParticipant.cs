@@ -71,7 +71,7 @@ internal sealed class WatermarkParticipant(Shard shard)
     public void OnPeerWatermark(ushort partition, ulong floor)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        if (floor <= own.Floor || !shard.IsInSync(partition) || !shard.IsReplicaOf(partition))
+        if (floor <= own.Floor || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
             return;
         if (own.MayRaise(floor))
             PutIntoEffect(partition, floor);

@@ -458,7 +458,9 @@ internal sealed class LocalRows(
     /// that is only partly that old, and keeps it.
     /// </summary>
     private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong floor) =>
-        IsUserDatabase(key.Keyspace) && HasNoRecord(key, current) && (delta.MaxVersion.Stamp <= floor || completeness.IsInSync(key.Partition));
+        IsUserDatabase(key.Keyspace) && HasNoRecord(key, current)
+        && (delta.MaxVersion.Stamp <= floor || completeness.IsInSync(key.Partition)
+            || completeness.LocalFlags[key.Partition]);
 
     /// <summary>Merges the delta and stores the result.</summary>
     /// <param name="key">The row's key.</param>

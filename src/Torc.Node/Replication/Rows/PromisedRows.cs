@@ -7,6 +7,7 @@
 // - A replica that is catching up stores the row anyway. That is safe while it is catching up, because every request
 //   still needs a quorum of in-sync replicas, which keep their promises. So CatchUp does not declare it in sync until
 //   the bypassed promise has ended. Later promises do not extend that wait, because they are answered with the row.
+//   For the same reason, a replica that was locally in sync stops counting toward the local levels.
 // - An in-sync replica must keep its promise, so it reads the key instead. A read whose repair is refused rewrites
 //   the row at a newer timestamp, which every replica accepts.
 
@@ -37,6 +38,8 @@ internal sealed class PromisedRows(Shard shard) : IRequestOwner
         {
             applied = shard.Rows.Restore(key, fetched, doubtedBelow, finished, shard.Outbox);
             shard.Promises.Reinstate(key, promised, wasBypassed: applied.Outcome == ApplyOutcome.Applied);
+            if (applied.Outcome == ApplyOutcome.Applied)
+                shard.SetLocallyInSync(key.Partition, false);
         }
         return applied;
     }

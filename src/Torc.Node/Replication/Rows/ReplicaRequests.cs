@@ -151,6 +151,12 @@ internal sealed class ReplicaRequests(Shard shard)
 
     private static bool IsReplicated(byte keyspace) => keyspace is < KeyspaceSettings.UserKeyspacesMax or KeyspaceSettings.SystemId;
 
+    private WriteReply ReplyTo(in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>
+        new(operation, status, shard.IsInSync(message.Partition), winner)
+        {
+            IsLocallyInSync = shard.IsLocallyInSync(message.Partition),
+        };
+
     private bool TryWrite(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!WriteMessage.TryRead(message.Body, out WriteMessage write) || !IsReplicated(write.Keyspace))
@@ -171,8 +177,7 @@ internal sealed class ReplicaRequests(Shard shard)
             && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites
             && OverlookedWrites.IsOverlooked(shard, key, write.Delta, finished))
         {
-            bool isInSync = shard.IsInSync(message.Partition);
-            Answer(from, message, new WriteReply(write.Operation, WriteStatus.Overlooked, isInSync, applied.Winner));
+            Answer(from, message, ReplyTo(message, write.Operation, WriteStatus.Overlooked, applied.Winner));
             return true;
         }
         AnswerApplied(from, message, write.Operation, applied);
@@ -259,7 +264,7 @@ internal sealed class ReplicaRequests(Shard shard)
     /// </summary>
     private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version here)
     {
-        Answer(from, message, new WriteReply(edit.Operation, WriteStatus.NeedsWhole, shard.IsInSync(message.Partition), here));
+        Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, here));
         if (!edit.IsLarge || shard.Now.MonotonicMicros < _wantsFromMicros || shard.Chunks.IsFetching(new RecordKey(edit.Keyspace, message.Partition, edit.Key)))
             return;
         _wantsFromMicros = shard.Deadline(WantedApartMs);
@@ -314,7 +319,7 @@ internal sealed class ReplicaRequests(Shard shard)
             : applied.Outcome != ApplyOutcome.Applied ? WriteStatus.Refused
             : applied.Reflected ? WriteStatus.Applied
             : WriteStatus.Superseded;
-        Answer(from, message, new WriteReply(operation, status, shard.IsInSync(message.Partition), applied.Winner));
+        Answer(from, message, ReplyTo(message, operation, status, applied.Winner));
     }
 
     private void Answer(ushort from, in PeerMessage message, in WriteReply reply)
@@ -418,7 +423,9 @@ internal sealed class ReplicaRequests(Shard shard)
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
             ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true, row.MaxVersion);
         else
-            ReadReply.Write(shard.Outbox.Gated(from), message.Partition, read.Operation, shard.IsInSync(message.Partition), read.WantsData, row);
+            ReadReply.Write(
+                shard.Outbox.Gated(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
+                read.WantsData, row, shard.IsLocallyInSync(message.Partition));
         return true;
     }
 
@@ -447,7 +454,8 @@ internal sealed class ReplicaRequests(Shard shard)
         }
         ScanReply.Write(
             shard.Outbox.Gated(from), message.Partition, scan.Operation, ReadStatus.Answered, shard.IsInSync(message.Partition),
-            _scan.End, shard.FlushWatermarks.Of(scan.Keyspace, message.Partition).Version, _scan.Count, _scan.Entries);
+            _scan.End, shard.FlushWatermarks.Of(scan.Keyspace, message.Partition).Version, _scan.Count, _scan.Entries,
+            shard.IsLocallyInSync(message.Partition));
         return true;
     }
 
@@ -464,7 +472,8 @@ internal sealed class ReplicaRequests(Shard shard)
         }
         _scan.CopyTo(_listing);
         ByteWriter body = ListReply.Begin(
-            shard.Outbox.Gated(from), message.Partition, list.Operation, ReadStatus.Answered, shard.IsInSync(message.Partition), _scan.End);
+            shard.Outbox.Gated(from), message.Partition, list.Operation, ReadStatus.Answered,
+            shard.IsInSync(message.Partition), _scan.End, shard.IsLocallyInSync(message.Partition));
         _listing.Encode(body);
         shard.Outbox.Gated(from).End();
         return true;
@@ -477,7 +486,9 @@ internal sealed class ReplicaRequests(Shard shard)
         // The watermarks must be in the log before other nodes act on them.
         PeerBuffer to = shard.Outbox.Gated(from);
         shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
-        ByteWriter body = TreeRootsReply.Begin(to, message.Partition, roots, shard.IsInSync(message.Partition), shard.GcWatermarks.Of(message.Partition));
+        ByteWriter body = TreeRootsReply.Begin(
+            to, message.Partition, roots, shard.IsInSync(message.Partition), shard.GcWatermarks.Of(message.Partition),
+            shard.IsLocallyInSync(message.Partition));
         if (roots.WantsPromises)
             body.WriteVersion(shard.Promises.Highest(message.Partition));
         for (int index = 0; index < RowTrees.Keyspaces; index++)

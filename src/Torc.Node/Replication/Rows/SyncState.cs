@@ -37,6 +37,7 @@ internal sealed class SyncState : IResumable
         _durability = durability;
         Runs = new LogRuns(run);
         Flags = new bool[partitionCount];
+        LocalFlags = new bool[partitionCount];
         _wasInSync = new bool[partitionCount];
     }
 
@@ -44,6 +45,9 @@ internal sealed class SyncState : IResumable
     /// One flag per partition of the cluster. Other threads may look at it: the array stays, its bools change.
     /// </summary>
     public bool[] Flags { get; }
+
+    /// <summary>The same for replicas that count only toward the local levels. These flags are not stored.</summary>
+    public bool[] LocalFlags { get; }
 
     /// <summary>This run and those before it, of which the log that it found knows.</summary>
     public LogRuns Runs { get; private set; }

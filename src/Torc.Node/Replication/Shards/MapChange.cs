@@ -87,6 +87,7 @@ internal sealed class MapChange(Shard shard)
         }
         if (changed)
         {
+            shard.SetLocallyInSync(partition, false);
             shard.Tombstones.Abandon(partition);
             shard.SetBehind(partition, StayerRule.MustCatchUp(map, partition, self));
         }

@@ -611,12 +611,31 @@ public sealed class Shard
 
     internal bool IsInSync(int partition) => _syncState.IsInSync(partition);
 
+    /// <summary>Whether the replica is not in sync, but has caught up within its data center.</summary>
+    internal bool IsLocallyInSync(int partition) => _syncState.LocalFlags[partition];
+
+    /// <summary>Whether the replica counts toward a local consistency level, or toward any other.</summary>
+    internal bool CanServe(int partition, bool isLocal) =>
+        IsInSync(partition) || (isLocal && IsLocallyInSync(partition));
+
+    internal bool CanServe(Request request) =>
+        IsInSync(request.Partition) || (IsLocallyInSync(request.Partition) && request.IsLocal);
+
+    internal void SetLocallyInSync(ushort partition, bool isInSync)
+    {
+        if (IsLocallyInSync(partition) == isInSync)
+            return;
+        _syncState.LocalFlags[partition] = isInSync;
+        Emit(new NodeEvent(NodeEventKind.LocalSyncChanged, partition, Count: isInSync ? 1 : 0));
+    }
+
     internal bool IsBehind(int partition) => _behind[partition];
 
     internal void SetBehind(int partition, bool behind) => Volatile.Write(ref _behind[partition], behind);
 
     internal void SetInSync(ushort partition, bool complete)
     {
+        SetLocallyInSync(partition, false);
         if (_syncState.IsInSync(partition) == complete)
             return;
         _syncState.Set(partition, complete);

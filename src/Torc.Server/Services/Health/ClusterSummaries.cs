@@ -48,12 +48,17 @@ internal static class ClusterSummaries
     private static (int Spare, bool DoAllCount) SpareOf(ClusterView view, int partition, Func<int, bool> isCompleteHere)
     {
         ClusterMap map = view.Map!;
-        (int DataCentre, bool Counts)[] replicas = Array.ConvertAll(
-            map.ReplicasOf(partition).ToArray(), node => (map.DataCentreOf(node), Counts(node)));
+        ushort[] nodes = map.ReplicasOf(partition).ToArray();
         KeyspaceSettings defaults = map.Keyspaces[0];
-        int here = map.DataCentreOf(view.Self);
-        int spare = Math.Min(Spare(defaults.Read, replicas, here), Spare(defaults.Write, replicas, here));
-        return (spare, Array.TrueForAll(replicas, static replica => replica.Counts));
+        return (Math.Min(SpareAt(defaults.Read), SpareAt(defaults.Write)), Array.TrueForAll(nodes, Counts));
+
+        int SpareAt(ConsistencyLevel level) => Spare(
+            level,
+            Array.ConvertAll(nodes, node => (map.DataCentreOf(node), Counts(node) || CountsLocally(node, level))),
+            map.DataCentreOf(view.Self));
+
+        bool CountsLocally(ushort node, ConsistencyLevel level) =>
+            Levels.IsLocal(level) && view.IsUp(node) && view.PeerOf(node)!.IsLocallyInSync(partition);
 
         bool Counts(ushort node) =>
             node == view.Self ? isCompleteHere(partition) : view.IsUp(node) && view.IsPeerComplete(node, partition);

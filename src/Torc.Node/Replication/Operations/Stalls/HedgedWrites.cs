@@ -120,7 +120,7 @@ internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) 
     private void Send(Request request)
     {
         int node = Router.Coordinator(
-            Shard.View, request.RoutedKind, request.Partition, Shard.IsInSync(request.Partition), request.IsLocal,
+            Shard.View, request.RoutedKind, request.Partition, Shard.CanServe(request), request.IsLocal,
             CollectionsMarshal.AsSpan(_refusers));
         if (node == Router.None || Shard.View.IsStalled((ushort)node))
         {

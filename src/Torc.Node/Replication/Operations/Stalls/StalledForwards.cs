@@ -33,7 +33,7 @@ internal sealed class StalledForwards(Shard shard, RequestRouting routing)
     public bool CanAvoidStalls(Request request)
     {
         int node = Router.Coordinator(
-            shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
+            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
         return node != Router.None && !shard.View.IsStalled((ushort)node);
     }
 

@@ -36,6 +36,37 @@ public sealed class PeerLinkTests
     }
 
     [Theory]
+    [InlineData(true, 1_200, 1_200, 0)]
+    [InlineData(true, 900, 1_000, 0)]
+    [InlineData(true, 1_000_000, 1_000, 1)]
+    [InlineData(false, 1_200, 1_000, 0)]
+    public async Task A_plausible_causal_time_arrives_once_and_ahead_of_the_frames(
+        bool isShared, long senderMs, long expectedMs, long breaks)
+    {
+        var sender = new CausalClock(() => senderMs, static () => 100, () => isShared);
+        var receiver = new CausalClock(static () => 1_000, static () => 100, () => isShared);
+        using var from = new PeerLink(Greeting(1), _pipes.Left) { Clock = sender };
+        using var to = new PeerLink(Greeting(0), _pipes.Right) { Clock = receiver };
+        List<long> times = [];
+        Task<string> receiving = to.Receive((link, _) =>
+        {
+            times.Add(receiver.Read());
+            if (times.Count == 2)
+                link.End("enough");
+        });
+        byte[] frame = FrameAssemblerTests.Frame(1);
+
+        sender.Read();
+        from.Send(frame);
+        from.Send(frame);
+
+        (await receiving.WaitAsync(Patience)).ShouldBe("enough");
+        times.ShouldBe([expectedMs, expectedMs]);
+        receiver.Breaks.ShouldBe(breaks);
+        from.Traffic.Output.ShouldBe((2 * frame.Length) + (isShared ? CausalTimeMessage.FrameBytes : 0));
+    }
+
+    [Theory]
     [InlineData(2, 1, 1ul, "node 2 answers at the address of node 1")]
     [InlineData(1, 1, 9ul, "node 1 was started with different first nodes")]
     [InlineData(0, null, 1ul, "the peer claims to be node 0, which is impossible")]

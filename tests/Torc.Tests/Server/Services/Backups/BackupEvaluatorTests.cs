@@ -170,6 +170,38 @@ public sealed class BackupEvaluatorTests
         absentees.Problem.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData(5L, 5L, 5L, 5L)]
+    [InlineData(9L, 5L, 5L, 5L)]
+    [InlineData(5L, 8L, 9L, null)]
+    [InlineData(5L, 5L, null, null)]
+    public void A_common_cut_needs_enough_replicas_and_every_clock(long? first, long? second, long? third, long? cutMs)
+    {
+        ClusterMap map = Samples.Map(3);
+        long?[] cuts = [first, second, third];
+        NodeSnapshot[] nodes = [.. cuts.Select((ms, node) => Samples.Copy(map, node) with { CutMs = ms })];
+        Coverage.CommonCutMs(nodes, Samples.Partitions, atMs: 1).ShouldBe(cutMs);
+    }
+
+    [Fact]
+    public async Task The_cut_waits_a_limited_time_for_a_busy_node()
+    {
+        using var destination = new FakeDestination(pageFiles: 10);
+        var folder = new BackupFolder(destination, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        ClusterMap map = Samples.Map(3);
+        foreach ((int node, long? ms) in new long?[] { 20, 30, null }.Index())
+        {
+            NodeOutcome outcome = NodeOutcome.Of(map.Nodes[node], "") with { IsUnderWay = true, EarliestCutMs = ms };
+            await folder.Write(OutcomeOf(map, node), outcome);
+        }
+        var evaluator = new BackupEvaluator(folder, Asked);
+
+        await evaluator.Look(View(map), passedMs: 59_000, nowMs: 1);
+        evaluator.ChooseCutMs(View(map)).ShouldBeNull();
+        await evaluator.Look(View(map), passedMs: 1_000, nowMs: 1);
+        evaluator.ChooseCutMs(View(map)).ShouldBe(30);
+    }
+
     private static Manifest Backup(int hour, bool isComplete = true) => new($"{hour}", hour * Hour, hour * Hour, true, [], isComplete ? [] : [0]);
 
     private static string OutcomeOf(ClusterMap map, int node) => BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(map.Nodes[node])), Asked.Id);

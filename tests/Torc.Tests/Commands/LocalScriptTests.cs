@@ -1,0 +1,80 @@
+using Torc.Tests.Node;
+
+namespace Torc.Tests.Commands;
+
+/// <summary>Functions and loaded scripts in two data centers: nodes 0, 2 and 4, and nodes 1, 3 and 5.</summary>
+public sealed class LocalScriptTests
+{
+    private static readonly int[] Near = [0, 2, 4], Far = [1, 3, 5];
+    private readonly LoopCluster _cluster = new(nodes: 6, dataCentres: 2);
+    private readonly string _hash;
+
+    public LocalScriptTests()
+    {
+        _cluster[1].Call("FUNCTION", "LOAD", Library(1)).ShouldBe("$3 lib");
+        _hash = _cluster[1].Call("SCRIPT", "LOAD", "return 7")[^40..];
+    }
+
+    [Fact]
+    public void A_lookup_sends_nothing_to_the_other_data_center()
+    {
+        _cluster.Elapse(500);
+        long before = _cluster.BytesAcross;
+        ShouldFindAll(0);
+        _cluster.BytesAcross.ShouldBe(before);
+    }
+
+    [Theory]
+    [InlineData(1, 3, 5)]
+    [InlineData(2, 4)]
+    public void A_lookup_needs_either_a_local_quorum_or_a_majority(params int[] killed)
+    {
+        Array.ForEach(killed, _cluster.Kill);
+        _cluster.Elapse(500);
+        ShouldFindAll(0);
+    }
+
+    [Fact]
+    public void A_change_waits_for_a_quorum_in_each_data_center()
+    {
+        int coordinator = _cluster[0].ReplicasOf("functions")[0];
+        int[] slow = [.. (Near.Contains(coordinator) ? Near : Far).Where(node => node != coordinator)];
+        (int From, int To)[] links = [.. Near.Concat(Far).SelectMany(from => slow.Select(to => (from, to)))];
+        Array.ForEach(links, link => _cluster.Cut(link.From, link.To));
+        _cluster[coordinator].Call("FUNCTION", "LOAD", "REPLACE", Library(2)).ShouldBe("");
+        _cluster.Elapse(800);
+        _cluster[(coordinator + 1) % 2].Call("FCALL", "get", "0").ShouldBe(":2");
+        _cluster[coordinator].TakeOutput().ShouldBe("");
+
+        Array.ForEach(links, link => _cluster.Heal(link.From, link.To));
+        _cluster.Run();
+        _cluster[coordinator].TakeOutput().ShouldBe("$3 lib");
+        _cluster[slow[0]].Call("FCALL", "get", "0").ShouldBe(":2");
+    }
+
+    [Fact]
+    public void A_change_needs_only_a_majority()
+    {
+        _cluster.Kill(3);
+        _cluster.Kill(5);
+        _cluster.Elapse(500);
+        _cluster[0].Call("FUNCTION", "LOAD", "REPLACE", Library(2)).ShouldBe("$3 lib");
+        _cluster[0].Call("SCRIPT", "FLUSH").ShouldBe("+OK");
+        _cluster[1].Call("FCALL", "get", "0").ShouldBe(":2");
+    }
+
+    private static string Library(int result) => "#!lua name=lib\nredis.register_function{function_name='get', "
+        + $"callback=function() return {result} end, flags={{'no-writes'}}}}";
+
+    private void ShouldFindAll(int node)
+    {
+        string unknown = new('0', 40);
+        _cluster[node].Call("SCRIPT", "EXISTS", _hash, unknown).ShouldBe("*2 :1 :0");
+        _cluster[node].Call("SCRIPT", "SHOW", _hash).ShouldBe("$8 return 7");
+        _cluster[node].Call("EVALSHA_RO", _hash, "0").ShouldBe(":7");
+        _cluster[node].Call("EVALSHA", unknown, "0").ShouldStartWith("-NOSCRIPT");
+        _cluster[node].Call("FCALL", "get", "0").ShouldBe(":1");
+        _cluster[node].Call("FCALL_RO", "get", "0").ShouldBe(":1");
+        _cluster[node].Call("FUNCTION", "LIST").ShouldContain("library_name $3 lib");
+    }
+}
