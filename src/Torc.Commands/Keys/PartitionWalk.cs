@@ -17,7 +17,7 @@ internal abstract class PartitionWalk : CommandPlan
     /// <summary>Records of one range.</summary>
     private const int RangeBudget = 1_000;
 
-    /// <summary>With many partitions, up to this many times more ranges run at once, each that much shorter.</summary>
+    /// <summary>With many partitions, concurrency rises and the range size falls by up to this factor.</summary>
     private const int ScaleMax = 4;
 
     private readonly Dictionary<int, int> _partitionOfPart = [];

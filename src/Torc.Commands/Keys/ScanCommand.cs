@@ -20,7 +20,7 @@ internal static class ScanCommand
     /// <summary>Partitions asked at once.</summary>
     private const int WindowMax = 32;
 
-    /// <summary>A call starts a survey when it has found less than one key in this many partitions.</summary>
+    /// <summary>A call starts a survey once it averages less than one key per this many partitions.</summary>
     private const int SparsePartitions = 7;
 
     /// <summary>A call over empty partitions ends here, with a cursor.</summary>

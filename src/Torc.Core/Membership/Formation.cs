@@ -135,9 +135,7 @@ public sealed class Formation
     public string WhyRefused(FormationOutcome outcome) => outcome switch
     {
         FormationOutcome.WasRemoved => Problem,
-        FormationOutcome.SettingsDiffer =>
-            "it was started with different first nodes, partitions, replication factor, consistency levels "
-                + "or cluster name",
+        FormationOutcome.SettingsDiffer => $"it was started with different {FormationSettings.ComparedSettings}",
         FormationOutcome.ForeignCluster => "it belongs to another cluster",
         FormationOutcome.UnknownNode => "its id or address is not among the first nodes",
         _ => throw new InvariantException("Unknown outcome of cluster formation"),

@@ -19,6 +19,10 @@ public sealed record FormationSettings(
     /// </summary>
     public const int LegacyPartitions = 256;
 
+    /// <summary>The settings that <see cref="Digest"/> covers, for error messages.</summary>
+    public const string ComparedSettings = "first nodes, partitions (set it on all first nodes or on none), "
+        + "replication factor, consistency levels or cluster name";
+
     /// <summary>Peer addresses of members of the cluster that a node is to join, or to find again.</summary>
     public IReadOnlyList<string> Seeds { get; init; } = [];
 
@@ -44,7 +48,16 @@ public sealed record FormationSettings(
         map.PartitionCount == PartitionCount || (PartitionCount is null && map.PartitionCount <= PartitionsMax)
             ? null
             : $"the cluster has {map.PartitionCount} partitions and this node was started for {PartitionsMax}; "
-                + $"start it with --partitions {map.PartitionCount}";
+                + PartitionRemedy(map);
+
+    /// <summary>
+    /// A first node's <see cref="Digest"/> must match that of the members. If they use the default count, it would not
+    /// match with that count set explicitly.
+    /// </summary>
+    private string PartitionRemedy(ClusterMap map) =>
+        FirstNodes.Count > 0 && PartitionCount == LegacyPartitions && map.PartitionCount == DefaultPartitions
+            ? "start it without the partitions setting"
+            : $"start it with --partitions {map.PartitionCount}";
 
     /// <summary>Equal for equal settings: nodes that were told differently never form a cluster. 0 of a node that makes none.</summary>
     public ulong Digest()

@@ -82,7 +82,7 @@ internal sealed class PartitionSurvey
         return IsDone;
     }
 
-    /// <summary>Returns those of the partitions in which the database may not be empty, in the same order.</summary>
+    /// <summary>Filters out the partitions in which the database is known to be empty, and keeps the order.</summary>
     public IReadOnlyList<ushort> Occupied(byte database, IEnumerable<ushort> partitions)
     {
         int keyspace = 1 << _context.Databases.PlaceOf(database);

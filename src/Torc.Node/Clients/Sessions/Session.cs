@@ -277,7 +277,7 @@ public sealed class Session
         FlushReady();
     }
 
-    /// <summary>The host has received this much input, but serves other connections before it offers it.</summary>
+    /// <summary>Records input that the host holds back while it serves other connections.</summary>
     public void OnInputDeferred(long bytes)
     {
         _scheduler.Unknown.UnparsedBytes = bytes;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Node.Cluster.Control;
 
 namespace Torc.Node.Cluster.Links;
@@ -51,8 +52,7 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
         bool areMembers = own.ClusterId != 0 && peer.ClusterId != 0;
         if (!areMembers && own.SettingsDigest != 0 && peer.SettingsDigest != 0 && own.SettingsDigest != peer.SettingsDigest)
         {
-            return $"{peer.Name} was started with different first nodes, partitions, replication factor, "
-                + "consistency levels or cluster name"
+            return $"{peer.Name} was started with different {FormationSettings.ComparedSettings}"
                 + (peer.ClusterId == 0 ? ""
                     : ", and is a member of a cluster. If this node has lost its data, "
                     + "start it with its previous settings, or with --seeds instead of --first-nodes");

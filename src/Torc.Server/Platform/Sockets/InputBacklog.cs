@@ -26,7 +26,7 @@ internal sealed class InputBacklog
     internal void Charge(long bytes) => _creditBytes -= bytes;
 
     /// <summary>
-    /// Counts input that did not have to wait. The backlog may take as much again, so other clients cannot starve it.
+    /// Counts input that did not have to wait. The backlog gets equal credit, so other clients cannot starve it.
     /// </summary>
     internal void OnBypassed(long bytes)
     {

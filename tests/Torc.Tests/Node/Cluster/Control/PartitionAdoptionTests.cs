@@ -1,4 +1,6 @@
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Links;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
@@ -33,6 +35,25 @@ public sealed class PartitionAdoptionTests
         cluster.Elapse(1_000);
 
         cluster[1].Node.View.IsFormed.ShouldBeFalse();
-        cluster[1].Node.Control.FormationProblem.ShouldContain("start it with --partitions 1024");
+        cluster[1].Node.Control.FormationProblem.ShouldContain("start it without the partitions setting");
+        HandshakeProblem(cluster, partitions: null).ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_wiped_first_node_that_sets_the_default_count_is_told_why_it_is_refused()
+    {
+        var cluster = new LoopCluster(2, partitions: null);
+
+        HandshakeProblem(cluster, cluster.Partitions).ShouldNotBeNull()
+            .ShouldContain("partitions (set it on all first nodes or on none)");
+    }
+
+    /// <summary>Why node 0 refuses a link from node 1 after that node was wiped and given this setting.</summary>
+    private static string? HandshakeProblem(LoopCluster cluster, int? partitions)
+    {
+        ControlPlane member = cluster[0].Node.Control;
+        ulong digest = (cluster.Settings with { PartitionCount = partitions }).Digest();
+        PeerGreeting own = member.Policy.Greet(processId: 1, member.SettingsDigest, incarnation: 1, nonce: 0);
+        return member.Policy.FindProblem(own, own with { Node = 1, ClusterId = 0, SettingsDigest = digest });
     }
 }
