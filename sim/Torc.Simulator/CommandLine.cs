@@ -40,6 +40,7 @@ public sealed record CommandLine
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
+          --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
           --large-cluster N   instead: form a cluster of N nodes (8 to 1024), load it, and silence and repair one node
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
           --partitions N      with --capacity: the number of partitions (default 256)
@@ -83,6 +84,9 @@ public sealed record CommandLine
 
     /// <summary>The cluster sizes to measure with <see cref="Recovery.RecoveryRun"/>.</summary>
     public IReadOnlyList<int> RecoverySizes { get; init; } = [];
+
+    /// <summary>Each seed is an <see cref="ActiveActive.ActiveActiveRun"/>.</summary>
+    public bool IsActiveActive { get; init; }
 
     /// <summary>Every run has an operator.</summary>
     public bool Changes { get; init; }
@@ -201,6 +205,7 @@ public sealed record CommandLine
         "--changes" => this with { Changes = true },
         "--rebalance" =>
             this with { Changes = true, Rebalance = true, Capacity = Capacity with { IsRebalanced = true } },
+        "--active-active" => this with { IsActiveActive = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
         "--paging" => this with { Paging = true },

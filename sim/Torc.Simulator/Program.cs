@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Torc.Simulator;
+using Torc.Simulator.ActiveActive;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
 using Torc.Simulator.LargeClusters;
@@ -42,6 +43,18 @@ if (line.Day)
         Console.Write(day.Report(withNotes: line.Verbose || day.Faults.Any()));
         failures += day.Faults.Any() ? 1 : 0;
     }
+    return failures == 0 ? 0 : 1;
+}
+
+if (line.IsActiveActive)
+{
+    foreach (ActiveActiveResult result in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
+        .WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(seed => ActiveActiveRun.Run(seed, line.Defect)))
+    {
+        Console.WriteLine(result.Report());
+        failures += result.Violations.Count == 0 ? 0 : 1;
+    }
+    Console.WriteLine($"{line.LastSeed - line.FirstSeed + 1} seeds, {failures} failed");
     return failures == 0 ? 0 : 1;
 }
 

@@ -82,6 +82,7 @@ public static class CommandFamilies
         .. SetTogetherCommands.Specs,
         .. DigestCommands.Specs,
         .. SiblingCommands.Specs,
+        ConflictsPlan.Spec,
         .. ItemCommands.Specs,
         .. LongestCommonSubsequence.Specs,
         .. BitCommands.Specs,

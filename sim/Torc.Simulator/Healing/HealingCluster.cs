@@ -2,7 +2,6 @@ using Torc.Base;
 using Torc.Commands;
 using Torc.Core.Healing;
 using Torc.Core.Scaling;
-using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
@@ -54,18 +53,8 @@ internal sealed class HealingCluster : IMachineCheck, IDisposable
     }
 
     /// <summary>For each key, the members that store it, grouped by the digest of their row.</summary>
-    public IEnumerable<int[]> ReplicaGroups()
-    {
-        List<ReplicaRow> rows = [];
-        foreach (SimulatedMachine machine in Cluster.Machines.Members)
-        {
-            NodeHost host = machine.Host!;
-            var contents = new ReplicaContents(host.Node.Identity.Self.Id, rows, [], []);
-            foreach (ShardHost shard in host.Shards)
-                contents.Collect(shard.Shard, machine.Disks[shard.Shard.Index], host.Node);
-        }
-        return rows.GroupBy(static row => (row.Key, row.Digest), static (_, same) => same.Select(row => row.Node).ToArray());
-    }
+    public IEnumerable<int[]> ReplicaGroups() => Cluster.CollectRows()
+        .GroupBy(static row => (row.Key, row.Digest), static (_, same) => same.Select(row => row.Node).ToArray());
 
     public void Dispose() => Cluster.Dispose();
 

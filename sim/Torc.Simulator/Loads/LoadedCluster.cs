@@ -33,14 +33,16 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     /// <summary>Returns when the first nodes have formed a cluster.</summary>
     /// <param name="prepare">Gets each process before it serves.</param>
-    public LoadedCluster(RunSettings settings, ProcessorCosts? costs, ulong seed, Action<NodeHost>? prepare = null)
+    public LoadedCluster(
+        RunSettings settings, ProcessorCosts? costs, ulong seed, Action<NodeHost>? prepare = null,
+        Defect defect = Defect.None)
     {
         _prepare = prepare;
         Random = new SeededRandom(seed);
         Machines = new Machines(_placements);
         var network = new SimulatedNetwork(Queue, Random.Fork("network"), settings.Network);
         Callers = new CallerContext(Queue, network, () => Machines.InService, static what => throw new InvariantException(what));
-        _context = new ClusterContext(settings, settings.Formation, Queue, network, Commands, this, Defect.None)
+        _context = new ClusterContext(settings, settings.Formation, Queue, network, Commands, this, defect)
         {
             Members = () => [.. _placements.Newest?.Nodes.Select(static node => node.PeerAddress) ?? []],
             Costs = costs,
@@ -129,6 +131,20 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
             [.. Processors.Select(static processor => (processor, processor.BusyMicros))];
         Run(micros);
         return [.. members.Select(member => (member.Processor.BusyMicros - member.Before) / (double)micros)];
+    }
+
+    /// <summary>The rows in the stores of all members, which must be running.</summary>
+    public List<ReplicaRow> CollectRows()
+    {
+        List<ReplicaRow> rows = [];
+        foreach (SimulatedMachine machine in Machines.Members)
+        {
+            NodeHost host = machine.Host!;
+            var contents = new ReplicaContents(host.Node.Identity.Self.Id, rows, [], []);
+            foreach (ShardHost shard in host.Shards)
+                contents.Collect(shard.Shard, machine.Disks[shard.Shard.Index], host.Node);
+        }
+        return rows;
     }
 
     public void Dispose()

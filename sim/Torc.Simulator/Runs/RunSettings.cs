@@ -65,6 +65,9 @@ public sealed record RunSettings
     /// <summary>Keyspace 0 is linearizable, and another keeps siblings; see <see cref="PolicyRuns"/>.</summary>
     public bool HasPolicies { get; init; }
 
+    /// <summary>Database 0 has the active-active policy.</summary>
+    public bool IsActiveActive { get; init; }
+
     public int SiblingClients { get; init; }
 
     public NodeOptions Node { get; init; } = new() { TracesPromises = true };
@@ -170,6 +173,7 @@ public sealed record RunSettings
     {
         (true, 0) => KeyspacePolicy.Linearizable,
         (true, Policies.SiblingClients.Keyspace) => KeyspacePolicy.Siblings,
+        (false, 0) when IsActiveActive => KeyspacePolicy.ActiveActive,
         _ => KeyspacePolicy.Lww,
     };
 

@@ -48,6 +48,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "expired_keys", keys.Expired);
         InfoSections.Line(text, "expired_keys_active", keys.ExpiredBySweep);
         InfoSections.Line(text, "evicted_keys", keys.Evicted);
+        InfoSections.Line(text, "torc_conflict_lost_writes", keys.LostWrites);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);
         InfoSections.Line(text, "keyspace_misses", keys.Misses);
         InfoSections.Line(text, "total_error_replies", session.Node.Metrics.Errors.Total);

@@ -33,7 +33,7 @@ internal static class ChangeCommands
         "COPIES <number> | <dc>:<number>[,<dc>:<number> ...]",
         "    Change the replication factor, for the cluster or for each data center.",
         "KEYSPACE <keyspace> [READ <level>] [WRITE <level>]", "    Change a database's default consistency levels.",
-        "POLICY <keyspace> [lww | linearizable | siblings]",
+        "POLICY <keyspace> [lww | linearizable | siblings | active-active]",
         "    Show a database's conflict policy, or change it if the database is empty.",
         "CANCEL", "    Stop the change that is in progress. Data that has already moved is not moved back.",
         "RECOVER-VOTERS <node> [<node> ...]",
@@ -69,7 +69,7 @@ internal static class ChangeCommands
                 Make("copies", 3, OnChange, "number", "Changes the replication factor."),
                 Make("keyspace", -5, OnChange, "keyspace [READ level] [WRITE level] [PIPELINE-ORDER order]",
                     "Changes a database's default consistency levels and pipeline order."),
-                Make("policy", -3, null, "keyspace [lww | linearizable | siblings]",
+                Make("policy", -3, null, "keyspace [lww | linearizable | siblings | active-active]",
                     "Returns a database's conflict policy, or changes it if the database is empty. A change returns "
                         + "after every running node has applied it.") with
                 {

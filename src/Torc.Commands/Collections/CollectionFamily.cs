@@ -12,6 +12,9 @@ namespace Torc.Commands.Collections;
 /// <param name="size">What the cost grows with.</param>
 internal sealed class CollectionFamily(string group, string category, string size = "the number of elements")
 {
+    /// <summary>The type holds jobs, which two data centers must never hand out independently.</summary>
+    public bool IsQueue { get; init; }
+
     /// <summary>A read of one key.</summary>
     public CommandSpec Read(
         string name, int arity, string since, string syntax, ReadHandler handler, string summary,
@@ -69,6 +72,7 @@ internal sealed class CollectionFamily(string group, string category, string siz
         Flags = (isWrite ? CommandFlags.Write : CommandFlags.ReadOnly) | (isFast ? CommandFlags.Fast : CommandFlags.None),
         Categories = [isWrite ? "write" : "read", category, isFast ? "fast" : "slow"],
         Level = ClusterLevel.Collections,
+        NeedsGlobalOrder = IsQueue,
         Group = group,
         Since = since,
         Syntax = syntax,

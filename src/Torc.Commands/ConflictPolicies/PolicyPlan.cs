@@ -68,7 +68,12 @@ internal sealed class PolicyPlan : CommandPlan
             context.Finish();
             return;
         }
-        VisitPartitions(context, Phase.Counting);
+        byte level = context.Session.View.Map!.Level, required = KeyspacePolicies.LevelOf(_policy);
+        if (level < required)
+            Fail(context, $"ERR the policy {KeyspacePolicies.NameOf(_policy)} requires cluster level {required}, but "
+                + $"the cluster is at level {level}; upgrade all nodes or raise level-max");
+        else
+            VisitPartitions(context, Phase.Counting);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

@@ -9,26 +9,27 @@ namespace Torc.Commands.Keys;
 /// </summary>
 internal static class ExpiryCommands
 {
+    private const CommandTraits WriteTraits = CommandTraits.MetadataOnly | CommandTraits.ChangesOnlyExpiry;
     private const string ExpireSyntaxTail = " [NX | XX | GT | LT]";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         Expire("expire", "1.0.0", ExpiryUnit.Seconds, "key seconds",
             "Makes a key expire after the given number of seconds.")
-            with { Traits = CommandTraits.MetadataOnly },
+            with { Traits = WriteTraits },
         Expire("pexpire", "2.6.0", ExpiryUnit.Milliseconds, "key milliseconds",
             "Makes a key expire after the given number of milliseconds.")
-            with { Event = "expire", Traits = CommandTraits.MetadataOnly },
+            with { Event = "expire", Traits = WriteTraits },
         Expire("expireat", "1.2.0", ExpiryUnit.UnixSeconds, "key unix-time-seconds",
             "Makes a key expire at a Unix time, given in seconds.")
-            with { Event = "expire", Traits = CommandTraits.MetadataOnly },
+            with { Event = "expire", Traits = WriteTraits },
         Expire("pexpireat", "2.6.0", ExpiryUnit.UnixMilliseconds, "key unix-time-milliseconds",
             "Makes a key expire at a Unix time, given in milliseconds.")
-            with { Event = "expire", Traits = CommandTraits.MetadataOnly },
+            with { Event = "expire", Traits = WriteTraits },
         new()
         {
             Name = "persist", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnPersist,
-            Traits = CommandTraits.MetadataOnly,
+            Traits = WriteTraits,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.KeyspaceWrite,
             KeyUses = ["RW update"],
             Since = "2.2.0", Syntax = "key", Summary = "Clears a key's TTL, so that it no longer expires.",

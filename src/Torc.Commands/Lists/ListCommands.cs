@@ -11,7 +11,7 @@ namespace Torc.Commands.Lists;
 /// </summary>
 internal static class ListCommands
 {
-    public static readonly CollectionFamily Family = new("list", "list");
+    public static readonly CollectionFamily Family = new("list", "list") { IsQueue = true };
 
     public static IEnumerable<CommandSpec> Specs =>
     [

@@ -11,7 +11,7 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal static class EntryCommands
 {
-    public static readonly CollectionFamily Family = new("stream", "stream");
+    public static readonly CollectionFamily Family = new("stream", "stream") { IsQueue = true };
 
     private const string Trimming = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
     private const string Idempotency = "[IDMPAUTO producer | IDMP producer idempotency-id]";

@@ -39,6 +39,7 @@ internal static class CounterCommands
         Arity = arity,
         Kind = CommandKind.ReadModifyWrite,
         OnWrite = handler,
+        Traits = CommandTraits.AddsToTotal,
         Check = check,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
         Keys = KeyPositions.One,

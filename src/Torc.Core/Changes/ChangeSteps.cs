@@ -146,7 +146,7 @@ public static class ChangeSteps
     public static ClusterMap SetPolicy(ClusterMap map, byte keyspace, KeyspacePolicy policy)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { Policy = policy, FenceEpoch = 0 };
+        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace].WithPolicy(policy) with { FenceEpoch = 0 };
         Array.Fill(draft.PartitionEpochs, draft.Epoch);
         return draft.ToMap();
     }

@@ -165,6 +165,9 @@ public static class ClusterLevel
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 
+    /// <summary>From this level on a database can be active-active, and nodes can list their conflicts.</summary>
+    public const byte ActiveActive = 9;
+
     /// <summary>From this level on a large cluster opens links on demand, and its voters relay heartbeats.</summary>
     public const byte LinksOnDemand = 9;
 

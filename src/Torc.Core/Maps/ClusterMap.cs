@@ -28,6 +28,7 @@ public sealed class ClusterMap
     private readonly ushort[] _places; // by node id: 1 + its place in Nodes, or 0
     private readonly ushort[] _dataCentres;
     private readonly uint _placesWithSiblings;
+    private readonly uint _activeActivePlaces;
     private readonly uint _fencedPlaces;
     private int[]? _replicaCounts; // in the order of Nodes, computed on first use
     private Tuple<ushort, ushort[]>? _lastPartitionsOf;
@@ -46,6 +47,7 @@ public sealed class ClusterMap
         Places = draft.Places;
         LinearizablePlaces = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Linearizable);
         _placesWithSiblings = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Siblings);
+        _activeActivePlaces = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.ActiveActive);
         _fencedPlaces = PlacesWith(static keyspace => keyspace.FenceEpoch != 0);
         Users = draft.Users;
         Indexes = draft.Indexes;
@@ -191,10 +193,14 @@ public sealed class ClusterMap
 
     /// <summary>Of the keyspace that is stored at a place.</summary>
     public KeyspacePolicy PolicyAt(byte place) =>
-        (LinearizablePlaces | _placesWithSiblings) == 0 || place >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
+        (LinearizablePlaces | _placesWithSiblings | _activeActivePlaces) == 0
+            || place >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
         : (LinearizablePlaces >> place & 1) != 0 ? KeyspacePolicy.Linearizable
         : (_placesWithSiblings >> place & 1) != 0 ? KeyspacePolicy.Siblings
+        : (_activeActivePlaces >> place & 1) != 0 ? KeyspacePolicy.ActiveActive
         : KeyspacePolicy.Lww;
+
+    public bool HasActiveActive => _activeActivePlaces != 0;
 
     public bool HasFences => _fencedPlaces != 0;
 

@@ -11,16 +11,27 @@ public enum KeyspacePolicy : byte
 
     /// <summary>All are kept, until a writer that has seen them replaces them.</summary>
     Siblings = 2,
+
+    /// <summary>Each data center orders its own writes. Between data centers, the later write wins.</summary>
+    ActiveActive = 3,
 }
 
 /// <summary>Policies as users write them.</summary>
 public static class KeyspacePolicies
 {
-    private static readonly string[] Names = ["lww", "linearizable", "siblings"];
+    private static readonly string[] Names = ["lww", "linearizable", "siblings", "active-active"];
 
     public static string AllNames { get; } = string.Join(", ", Names);
 
     public static string NameOf(KeyspacePolicy policy) => Names[(int)policy];
+
+    /// <summary>The lowest cluster level at which a database can have the policy.</summary>
+    public static byte LevelOf(KeyspacePolicy policy) => policy switch
+    {
+        KeyspacePolicy.Lww => 0,
+        KeyspacePolicy.ActiveActive => ClusterLevel.ActiveActive,
+        _ => ClusterLevel.Policies,
+    };
 
     /// <summary>Any letter case.</summary>
     public static bool TryParse(string name, out KeyspacePolicy policy)

@@ -34,6 +34,16 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>The default for connections. Any other order than bulk needs cluster level 8.</summary>
     public PipelineOrder PipelineOrder { get; init; }
 
+    /// <summary>Changes the policy. Active-active comes with local default levels, which end with it.</summary>
+    public KeyspaceSettings WithPolicy(KeyspacePolicy policy)
+    {
+        bool isLocal = policy == KeyspacePolicy.ActiveActive;
+        if (isLocal == (Policy == KeyspacePolicy.ActiveActive))
+            return this with { Policy = policy };
+        ConsistencyLevel level = isLocal ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum;
+        return this with { Policy = policy, Read = level, Write = level };
+    }
+
     /// <summary>The defaults for connections, as TORC.CLUSTER KEYSPACE takes them. It omits the order bulk.</summary>
     public string DescribeDefaults() => $"READ {Levels.NameOf(Read)} WRITE {Levels.NameOf(Write)}"
         + (PipelineOrder == PipelineOrder.Bulk ? "" : $" PIPELINE-ORDER {PipelineOrders.NameOf(PipelineOrder)}");

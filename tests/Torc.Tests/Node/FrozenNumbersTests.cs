@@ -59,7 +59,7 @@ public class FrozenNumbersTests
     {
         ((int)CommandKind.ShardTask).ShouldBe(12);
         Enum.GetValues<TaskPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(["1 Compute", "2 ComputeAndMark", "3 Mark", "4 Roots", "5 List", "6 Mend", "7 Confirm", "8 Cancel", "9 Pause", "10 HotKeys",
-            "11 SurveyKeys", "12 SurveyRecords"]);
+            "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts"]);
         Enum.GetValues<GatherStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
     }
 

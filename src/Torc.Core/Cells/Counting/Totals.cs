@@ -32,7 +32,10 @@ public static class Totals
         var head = new RowHead(stamp, isLive ? row.BaseVersion : BeginAbove(row, above, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
         RowCodec.WriteHead(to, head, isShort: false);
-        Varint.Write(to, 2);
+        bool hasLineage = Lineage.IsIn(row); // it must arrive with the base, which may win a conflict
+        Varint.Write(to, hasLineage ? 3UL : 2UL);
+        if (hasLineage)
+            RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, head.Base, false, row.Changes));
         ulong began = stamp.Stamp;
         if (isLive)
         {
@@ -91,7 +94,7 @@ public static class Totals
     }
 
     /// <summary>A row that was copied without its values has cells without totals.</summary>
-    private static bool IsCounted(in RowCell cell, Version baseVersion) =>
+    public static bool IsCounted(in RowCell cell, Version baseVersion) =>
         cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > BeganBytes && new Version(BeganAt(cell), ActorOf(cell)) > baseVersion;
 
     private static ulong ActorOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.SubKey);

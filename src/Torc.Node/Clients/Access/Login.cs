@@ -246,4 +246,8 @@ public sealed class Login
         };
 
     internal static string Truncate(ReadOnlySpan<byte> text) => text[..Math.Min(text.Length, DenialLog.SubjectBytesMax)].Text();
+
+    /// <summary>Whether a report may show a key's name, or the beginning of it, to this user.</summary>
+    internal bool MaySeeKey(byte[] name, bool isTruncated) => User.Selectors.Any(selector =>
+        isTruncated ? selector.AllowsPrefix(name, KeyRights.Read) : selector.AllowsKey(name, KeyRights.Read));
 }

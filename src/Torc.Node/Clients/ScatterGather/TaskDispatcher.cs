@@ -1,4 +1,5 @@
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
@@ -35,6 +36,8 @@ internal sealed class TaskDispatcher(Shard shard)
             Cancel(request, order.Id);
         else if (order.Purpose == TaskPurpose.HotKeys)
             ListHotKeys(request, (byte)order.Subject);
+        else if (order.Purpose == TaskPurpose.Conflicts)
+            ListConflicts(request, int.CreateSaturating(order.Subject));
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard, request));
         else if (order.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
@@ -56,6 +59,12 @@ internal sealed class TaskDispatcher(Shard shard)
     private void ListHotKeys(Request request, int count)
     {
         HotKeyListing.Write(shard.Replies.Begin(request), shard.Node.HotKeys, count);
+        shard.Replies.End(request);
+    }
+
+    private void ListConflicts(Request request, int count)
+    {
+        ConflictListing.Of(shard.Node.Shards, count).Write(shard.Replies.Begin(request));
         shard.Replies.End(request);
     }
 

@@ -41,6 +41,9 @@ public enum TaskPurpose : byte
 
     /// <summary>The shard's partitions with any records, for a flush.</summary>
     SurveyRecords = 12,
+
+    /// <summary>The latest conflicts of the whole node. The subject says how many.</summary>
+    Conflicts = 13,
 }
 
 /// <summary>
@@ -105,7 +108,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Keys = from.TakeRest().ToArray(),
         };
         return !from.Failed
-            && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.SurveyRecords, MsLeft: >= 0 }
+            && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.Conflicts, MsLeft: >= 0 }
             && !order.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

@@ -4,6 +4,7 @@ using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -89,7 +90,8 @@ internal static class CommandGate
     {
         ConsistencyLevel level = request.Spec.Has(CommandFlags.ReadOnly) ? request.ReadLevel : request.WriteLevel;
         return map.Level >= ClusterLevel.AtomicCommits
-            && (level == Levels.AtLeastQuorumOfAll(level) || settings.Policy == KeyspacePolicy.Linearizable);
+            && (level == Levels.AtLeastQuorumOfAll(level) || settings.Policy == KeyspacePolicy.Linearizable
+                || (settings.Policy == KeyspacePolicy.ActiveActive && level == ConsistencyLevel.LocalQuorum));
     }
 
     /// <summary>
@@ -110,7 +112,8 @@ internal static class CommandGate
 
     /// <summary>
     /// Checks the cluster level that a command requires, and raises its write level to a quorum of all data centers. A
-    /// collection is updated as a whole, so its updates need a single order across data centers.
+    /// collection is updated as a whole, so its updates need a single order across data centers, unless the
+    /// database is active-active.
     /// </summary>
     private static bool TryAdmitAtClusterLevel(Request request, ClusterMap map, ByteWriter reply)
     {
@@ -121,7 +124,10 @@ internal static class CommandGate
                 + $"but the cluster is at level {map.Level}; upgrade all nodes or raise level-max");
             return false;
         }
-        request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
+        bool staysLocal = Levels.IsLocal(request.WriteLevel)
+            && map.Keyspaces[request.Keyspace].Policy == KeyspacePolicy.ActiveActive
+            && ActiveActiveRules.MayWriteLocally(request.Spec);
+        request.WriteLevel = staysLocal ? ConsistencyLevel.LocalQuorum : Levels.AtLeastQuorumOfAll(request.WriteLevel);
         return true;
     }
 

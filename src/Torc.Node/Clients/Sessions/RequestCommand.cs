@@ -62,7 +62,7 @@ internal static class RequestCommand
             : map.Level < ClusterLevel.ExactChanges
                 ? $"ERR TORC.REQUEST requires cluster level {ClusterLevel.ExactChanges}, but the cluster is at level "
                     + $"{map.Level}; upgrade all nodes or raise level-max"
-            : request.IsLocal
+            : request.IsLocal && map.Keyspaces[request.Keyspace].Policy != KeyspacePolicy.ActiveActive
                 ? "ERR TORC.REQUEST requires a write level that spans all data centers; set one with TORC.CONSISTENCY"
             : null;
         if (problem is not null)

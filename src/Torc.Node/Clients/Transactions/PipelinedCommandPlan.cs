@@ -90,7 +90,11 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
         bool needsAuthor = !IsRead && context.Session.Broker.Subscriber?.Tracking is { NoLoop: true };
         return call.RequestId.IsNone && !needsAuthor
             && !call.Spec.Has(NeedsStoredRow) && !call.Spec.Has(CommandTraits.ReadsAccessTime)
-            && map.PolicyAt(context.Databases.PlaceOf(call.Keyspace)) == KeyspacePolicy.Lww;
+            && map.PolicyAt(context.Databases.PlaceOf(call.Keyspace)) switch
+            {
+                KeyspacePolicy.ActiveActive => !call.IsLocal,
+                KeyspacePolicy policy => policy == KeyspacePolicy.Lww,
+            };
     }
 
     /// <summary>Waits for the plan's own requests first, because nothing could take their replies afterward.</summary>

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
@@ -46,6 +47,8 @@ internal sealed class BatchVotes
     public BatchVotes(Shard shard, BatchKey[] keys, ConsistencyLevel level)
     {
         _map = shard.View.Map!;
+        for (int index = 0; _map.HasActiveActive && index < keys.Length; index++)
+            level = ActiveActiveRules.EffectiveLevel(_map, keys[index].Entry.Keyspace, level);
         _level = level;
         _self = shard.View.Self;
         _partitions = Array.ConvertAll(keys, static key => key.Partition);

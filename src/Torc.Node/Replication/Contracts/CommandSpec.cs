@@ -113,6 +113,9 @@ public sealed record CommandSpec
 
     internal CommandTraits Traits { get; init; }
 
+    /// <summary>Never writes at a local level, even in an active-active database: LPOP.</summary>
+    internal bool NeedsGlobalOrder { get; init; }
+
     /// <summary>Null unless the command is SET or another spelling of it.</summary>
     internal SetForm? SetForm { get; init; }
 
@@ -236,31 +239,40 @@ public sealed record CommandSpec
 
     /// <summary>
     /// For a command of a connection; within a unit only the steps run. At levels of one data centre there are no
-    /// units, except where siblings are kept: they refuse one as a whole.
+    /// transactions, unless the policy refuses them (siblings) or raises their level (active-active).
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
             ? new BlockingPlan(Blocking)
         : OnTransaction is not null ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
-            && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new MultiKeyPlan()
+            && (!Levels.IsLocal(call.WriteLevel)
+                || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
         : MakePlan?.Invoke() ?? new LongSet();
+
+    private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
+        map.PolicyAt(map.Places.PlaceOf(call.Keyspace));
 
     private bool IsAtomicAt(Request call, ClusterMap map) =>
         Has(CommandFlags.ReadOnly) ? IsAtomicRead(call, map) : IsAtomicWrite(call, map);
 
     private bool IsAtomicRead(Request call, ClusterMap map) =>
         call.Order != PipelineOrder.Key && Keys.CountIn(call.Arguments) <= Transaction.KeysMax
-        && map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) != KeyspacePolicy.Siblings;
+        && PolicyOf(call, map) switch
+        {
+            KeyspacePolicy.ActiveActive => call.ReadLevel == Levels.AtLeastQuorumOfAll(call.ReadLevel),
+            KeyspacePolicy policy => policy != KeyspacePolicy.Siblings,
+        };
 
     private bool IsAtomicWrite(Request call, ClusterMap map) =>
         map.Level >= ClusterLevel.AtomicCommits
         && (CountKeys?.Invoke(call.Arguments) ?? Keys.CountIn(call.Arguments)) is > 1 and <= Transaction.KeysMax
-        && map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) switch
+        && PolicyOf(call, map) switch
         {
-            KeyspacePolicy.Lww => call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),
+            KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive =>
+                call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),
             KeyspacePolicy policy => policy == KeyspacePolicy.Linearizable,
         };
 

@@ -71,4 +71,10 @@ internal enum CommandTraits
 
     /// <summary>Makes the connection queue the commands that follow: MULTI.</summary>
     OpensTransaction = 1 << 20,
+
+    /// <summary>At a local level, merges with the increments of other data centers: INCR.</summary>
+    AddsToTotal = 1 << 21,
+
+    /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>
+    ChangesOnlyExpiry = 1 << 22,
 }

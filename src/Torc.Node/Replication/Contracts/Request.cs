@@ -66,6 +66,10 @@ public sealed class Request
 
     internal bool IsLinearizable => Policy == KeyspacePolicy.Linearizable;
 
+    /// <summary>The request is ordered only within its data center, because its database is active-active.</summary>
+    internal bool HasLocalOrder =>
+        Policy == KeyspacePolicy.ActiveActive && Levels.IsLocal(Kind == CommandKind.Read ? ReadLevel : WriteLevel);
+
     /// <summary>
     /// The kind that selects the coordinator. A linearizable read goes to the node that writes the key, because that
     /// node knows which version is chosen.
@@ -257,15 +261,17 @@ public sealed class Request
 
     /// <summary>
     /// Applies the database's policy; <see cref="Keyspace"/> must already be mapped. In a linearizable database, every
-    /// write is a read-modify-write, and both levels are at least a quorum of all replicas.
+    /// write is a read-modify-write, and both levels are at least a quorum of all replicas. In an active-active one,
+    /// every write is a read-modify-write too, because it must record what it replaces, but its quorum may be local.
     /// </summary>
     internal void ApplyPolicy(ClusterMap map)
     {
         Policy = map.PolicyAt(Keyspace);
-        if (!IsLinearizable)
+        if (Policy is KeyspacePolicy.Lww or KeyspacePolicy.Siblings)
             return;
         Kind = Kind == CommandKind.Write ? CommandKind.ReadModifyWrite : Kind;
-        (ReadLevel, WriteLevel) = (Levels.AtLeastQuorumOfAll(ReadLevel), Levels.AtLeastQuorumOfAll(WriteLevel));
+        ReadLevel = IsLinearizable ? Levels.AtLeastQuorumOfAll(ReadLevel) : ReadLevel;
+        WriteLevel = IsLinearizable ? Levels.AtLeastQuorumOfAll(WriteLevel) : Levels.AtLeastQuorum(WriteLevel);
     }
 
     /// <summary>

@@ -34,8 +34,7 @@ public sealed record HotKey(int Database, byte[] Name, bool IsTruncated, KeyLoad
     public KeyLoad Total => Reads + Writes;
 
     /// <summary>Whether a connection's user may read the key. Any thread may ask.</summary>
-    public bool IsShownTo(Login login) =>
-        login.User.Selectors.Any(selector => IsTruncated ? selector.AllowsPrefix(Name, KeyRights.Read) : selector.AllowsKey(Name, KeyRights.Read));
+    public bool IsShownTo(Login login) => login.MaySeeKey(Name, IsTruncated);
 
     /// <summary>The hottest of some keys, the hottest first.</summary>
     public static IReadOnlyList<HotKey> Top(IEnumerable<HotKey> keys, int count, HotKeyOrder order) =>

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
@@ -126,7 +127,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public bool MayCoordinate => Map.IsReplica(Request.Partition, Shard.View.Self) && IsSelfInSync;
 
     /// <summary>The quorum that a consistency level requires for this key, with this node as the coordinator.</summary>
-    public QuorumRule RuleOf(ConsistencyLevel level) => JointRules.Of(Map, level, Request.Partition, Shard.View.Self);
+    public QuorumRule RuleOf(ConsistencyLevel level) => JointRules.Of(
+        Map, ActiveActiveRules.EffectiveLevel(Map, Request.Keyspace, level), Request.Partition, Shard.View.Self);
 
     /// <summary>What an error calls this request. The coordinator cannot tell which command a lock is for.</summary>
     protected string RequestNoun => Request.Kind switch
@@ -146,6 +148,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         ReplicaSet? hintable = HintsCount ? Shard.Fallbacks.Hintable(Map, Request.Partition) : null;
         var shortage = new ReplicaShortage(Map, Request.Partition, inSync, failed, hintable);
         QuorumRule rule = RuleOf(level);
+        if (ActiveActiveRules.EffectiveLevel(Map, Request.Keyspace, level) != level)
+            subject = $"{ActiveActiveRules.Explanation}, so {subject}";
         string setting = Request.Kind == CommandKind.Read ? "READ" : "WRITE";
         string lower = level != LowestLevel && RuleOf(LowestLevel).IsMetBy(inSync.Except(failed))
             ? $", or run it at a lower level (TORC.CONSISTENCY {setting})"

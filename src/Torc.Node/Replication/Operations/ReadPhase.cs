@@ -46,7 +46,8 @@ internal interface IReadPhaseOwner
 /// <para>
 /// Repairs go directly to each replica, even across data centers, because few are needed and a relay would add a hop.
 /// The read before a read-modify-write also requests promises. It sends no repairs, because the write replaces the rows
-/// anyway.
+/// anyway. The exception is a row from another data center of an active-active database. Writing that row back under a
+/// new timestamp could undo that data center's next write, so it is repaired, which promises do not prevent.
 /// </para>
 /// </remarks>
 internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
@@ -91,6 +92,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>Every replica that counted had the same row.</summary>
     public bool IsAgreed { get; private set; }
+
+    /// <summary>The replicas differed, and a quorum has now received the merged row.</summary>
+    public bool IsRepaired => _quorum.Decision == ReadDecision.Repaired;
 
     /// <summary>
     /// Starts the read with the local row as its first answer. The rule must require more than one replica.
@@ -216,6 +220,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
+        if (reply.Status is not (WriteStatus.Applied or WriteStatus.Superseded) && TryEndWithoutRepair())
+            return;
         if (reply.Status == WriteStatus.Promised && IsFullAndDispensable(replica))
         {
             Fail(replica);
@@ -236,6 +242,18 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         Decide();
     }
 
+    /// <summary>A read with a promise does not depend on its repair, because its operation can write back.</summary>
+    private bool TryEndWithoutRepair()
+    {
+        if (_promise.IsNone || _quorum.Decision != ReadDecision.Repair)
+            return false;
+        End(View(_mergedVersion, _merged));
+        return true;
+    }
+
+    private bool IsRemote(Version version, ByteWriter row) =>
+        operation.Request.HasLocalOrder && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
+
     /// <summary>
     /// A repair that meets a promise normally makes the read rewrite the row, which a full disk refuses. So such a
     /// replica counts as one that has no space for the repair, as long as the others could still form a quorum.
@@ -253,7 +271,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// after it do include it.
     /// </summary>
     private bool MayLack(Version newer) =>
-        View(_mergedVersion, _merged).NamesChanges
+        View(_mergedVersion, _merged).NamesChanges && !IsRemote(_mergedVersion, _merged)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
@@ -437,14 +455,15 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     foreach (int replica in _quorum.TakeDataNeeded())
                         Ask(operation.Replicas[replica], wantsData: true);
                     return;
-                case ReadDecision.Merge when _isHeaderOnly && !_hasUncovered && !_promise.IsNone:
+                case ReadDecision.Merge when _isHeaderOnly && !_hasUncovered && !_promise.IsNone
+                    && !IsRemote(_localVersion, _local):
                     End(View(_localVersion, _local)); // the others are stale, so the write builds on the local row
                     return;
                 case ReadDecision.Merge:
                     if (!TryTakeElements())
                         return;
                     MergeRow(View(_localVersion, _local));
-                    if (!_promise.IsNone)
+                    if (!_promise.IsNone && !IsRemote(_mergedVersion, _merged))
                     {
                         End(View(_mergedVersion, _merged));
                         return;
@@ -537,6 +556,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Shard.Clock.Observe(_mergedVersion);
             ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
             operation.RememberObserved();
+            if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
+                return false;
             bool isOutbid = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
                 || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
                     && (MayLack(applied.Winner)
@@ -567,6 +588,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             _hasMerged = true;
             return;
         }
+        if (!_promise.IsNone && operation.Request.HasLocalOrder)
+            Shard.Conflicts.CompareAnswers(operation.RecordKey, View(_mergedVersion, _merged), row);
         _scratch.Clear();
         MergeOutcome outcome = RowMerge.Merge(View(_mergedVersion, _merged), row, _scratch, out Version max);
         if (outcome == MergeOutcome.KeptLeft)

@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Maps;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.OneRound;
@@ -66,7 +67,8 @@ internal sealed class RequestRouting(Shard shard)
     /// <summary>
     /// Whether the request needs the protocol of <see cref="ReadModifyWriteOperation"/>. A single replica orders its
     /// writes by itself, and needs the protocol only to look up an existing request ID or for a linearizable key.
-    /// Levels of one data center do not use it. Neither does expiry, whose delete has no timestamp of its own.
+    /// Levels of one data center use it only in an active-active database. Expiry never does, because its delete has
+    /// no timestamp of its own.
     /// </summary>
     public static bool NeedsAtomicUpdate(ClusterMap map, Request request) =>
         request.Kind == CommandKind.ReadModifyWrite && SupportsAtomicUpdate(map, request) && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
@@ -85,7 +87,8 @@ internal sealed class RequestRouting(Shard shard)
     /// promises order other updates with them. Such a cluster has one data center, so a local quorum is a majority.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
-        request.IsLocal && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
+        request.IsLocal && !ActiveActiveRules.UsesLocalPromises(request)
+        && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
 
     /// <summary>Runs, forwards or refuses a request.</summary>
     /// <param name="request">A local or forwarded request.</param>

@@ -169,7 +169,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         }
         // A newer flush watermark deletes everything that this one would have deleted.
         bool isReflected = reply.Status == WriteStatus.Applied || operation.Request.Kind == CommandKind.PartitionFlush;
-        if (reply.Status == WriteStatus.Refused)
+        bool isRemoteConflict = !isReflected && operation.Request.HasLocalOrder && Shard.IsRemote(operation.Map, from);
+        if (reply.Status == WriteStatus.Refused || isRemoteConflict)
             _quorum.Fail(replica);
         else
             _quorum.Acknowledge(replica, isReflected, reply.Winner, Counts(replica, reply));

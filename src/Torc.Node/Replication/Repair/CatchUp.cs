@@ -133,7 +133,9 @@ internal sealed class CatchUp(Shard shard)
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
         }
-        while (_toRefresh.Count > 0 && _refreshes < RefreshesMax * _scale && _inProgress.Count < ExchangesMax)
+        // No quorum hides what a data center of an active-active database has missed, so its clients are waiting.
+        int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
+        while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _scale && _inProgress.Count < ExchangesMax)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))

@@ -21,6 +21,7 @@ using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Repair;
@@ -48,6 +49,8 @@ internal sealed class LocalRows(
     public required YoungTombstones Young { private get; init; }
 
     public required RowObservers Observers { get; init; }
+
+    public required ConflictDetector Conflicts { private get; init; }
 
     public required WatchedWrites Watched { get; init; }
 
@@ -316,7 +319,8 @@ internal sealed class LocalRows(
         bool isFree = promises.IsEmpty || delta.HasTotals || (delta.MaxVersion <= current.MaxVersion && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
         Version promised = isFree ? Version.None : promises.Of(key);
         refused = new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
-        if (promised <= delta.MaxVersion)
+        // Nor do they apply to a write that another data center has already acknowledged by itself.
+        if (promised <= delta.MaxVersion || Conflicts.IsRemote(key.Keyspace, delta))
             return false;
         outbox.Observe(promises.EndOffset);
         return true;
@@ -596,6 +600,7 @@ internal sealed class LocalRows(
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
+        LostWrites lost = Conflicts.Covers(key.Keyspace) ? Conflicts.Compare(current, row) : default;
         if (forgets || current.NamesChanges)
             RememberRequests(key, current, row, forgets);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, current, row);
@@ -603,6 +608,7 @@ internal sealed class LocalRows(
         if (outcome == ApplyOutcome.Applied)
         {
             trees.Changed(key, before, after);
+            Conflicts.Report(key, lost);
             if (isObserved)
                 Observers.OnStored(key, row, hasSameContent);
             if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row

@@ -28,11 +28,15 @@ internal sealed class ReplicaRequests(Shard shard)
     /// <summary>The minimum interval between a shard's requests for a row whose edits it cannot apply.</summary>
     private const int WantedApartMs = 100;
 
+    /// <summary>The rows of active-active databases that a shard may request in one such interval.</summary>
+    private const int UrgentRowsMax = 16;
+
     private readonly RangeScan _scan = new(shard);
     private readonly RangeListing _listing = new();
     private readonly ByteWriter _hashes = new();
     private readonly ByteWriter _edited = new();
     private readonly BatchRequests _batchRequests = new(shard);
+    private readonly HashSet<ulong> _wanted = []; // the keys that were requested in the current interval
     private long _wantsFromMicros;
 
     public PendingBatches Batches { get; } = new(shard);
@@ -164,7 +168,8 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(write.Delta.MaxVersion);
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
         Version least = MinWriteVersion(key);
-        if (write.Delta.MaxVersion < least || Fence.Stops(key, write.Delta, finished))
+        bool isPreempted = write.Delta.MaxVersion < least && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
+        if (isPreempted || Fence.Stops(key, write.Delta, finished))
         {
             Version promised = Version.Max(least, Fence.Of(key.Partition));
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
@@ -260,15 +265,23 @@ internal sealed class ReplicaRequests(Shard shard)
 
     /// <summary>
     /// Asks for the entire row. A large row is also requested separately, because the write may have reached its quorum
-    /// and ignore the answer.
+    /// and ignore the answer. In an active-active database, no read in this data center would repair the row, so it
+    /// is requested even if it is not chunked, and the interval applies to each key.
     /// </summary>
     private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version here)
     {
         Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, here));
-        if (!edit.IsLarge || shard.Now.MonotonicMicros < _wantsFromMicros || shard.Chunks.IsFetching(new RecordKey(edit.Keyspace, message.Partition, edit.Key)))
+        var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
+        if (!edit.IsLarge || shard.Chunks.IsFetching(key))
             return;
-        _wantsFromMicros = shard.Deadline(WantedApartMs);
-        RequestRow(from, new RecordKey(edit.Keyspace, message.Partition, edit.Key), onlyIfChunked: true);
+        if (shard.Now.MonotonicMicros >= _wantsFromMicros)
+        {
+            _wantsFromMicros = shard.Deadline(WantedApartMs);
+            _wanted.Clear();
+        }
+        bool isUrgent = shard.Conflicts.Covers(edit.Keyspace) && here < edit.Version;
+        if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.GateOf(key)))
+            RequestRow(from, key, onlyIfChunked: !isUrgent);
     }
 
     /// <summary>Asks a peer to send its row as an ordinary write. Older versions send only chunked rows.</summary>

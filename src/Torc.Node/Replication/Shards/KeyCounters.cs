@@ -12,21 +12,24 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="ExpiredFields">Expired hash fields that were removed in the background or by a past TTL.</param>
 /// <param name="ExpiredBySweep">The expired keys that the background sweep found.</param>
 /// <param name="Flushed">Keys of this node's replicas that a flush has left to compaction.</param>
+/// <param name="LostWrites">Writes that this node's replicas discarded in conflicts between data centers.</param>
 public sealed record KeyCounts(
     long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields, long ExpiredBySweep,
-    long Flushed)
+    long Flushed, long LostWrites)
 {
-    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0, 0, 0);
+    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0, 0, 0, 0);
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) =>
         new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired,
             left.Changes + right.Changes, left.Evicted + right.Evicted, left.ExpiredFields + right.ExpiredFields,
-            left.ExpiredBySweep + right.ExpiredBySweep, left.Flushed + right.Flushed);
+            left.ExpiredBySweep + right.ExpiredBySweep, left.Flushed + right.Flushed,
+            left.LostWrites + right.LostWrites);
 
     public static KeyCounts operator -(KeyCounts left, KeyCounts right) =>
         new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired,
             left.Changes - right.Changes, left.Evicted - right.Evicted, left.ExpiredFields - right.ExpiredFields,
-            left.ExpiredBySweep - right.ExpiredBySweep, left.Flushed - right.Flushed);
+            left.ExpiredBySweep - right.ExpiredBySweep, left.Flushed - right.Flushed,
+            left.LostWrites - right.LostWrites);
 }
 
 /// <summary>
@@ -37,11 +40,11 @@ public sealed record KeyCounts(
 public sealed class KeyCounters
 {
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
-    private long _hits, _misses, _expired, _changes, _evicted, _expiredFields, _expiredBySweep, _flushed;
+    private long _hits, _misses, _expired, _changes, _evicted, _expiredFields, _expiredBySweep, _flushed, _lostWrites;
 
     public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
         Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields),
-        Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed));
+        Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites));
 
     /// <summary>
     /// About how long keys with a deadline have to live, in milliseconds, of those that the sweep for expired keys saw
@@ -77,6 +80,8 @@ public sealed class KeyCounters
     }
 
     internal void Flush(long keys) => _flushed += keys;
+
+    internal void LoseToConflict(int writes) => _lostWrites += writes;
 
     internal void Evict() => _evicted++;
 

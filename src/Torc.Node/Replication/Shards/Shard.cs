@@ -1,3 +1,4 @@
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Paging;
 
 // A shard owns some of a node's partitions: it stores their rows, coordinates requests on them, and acts as a replica
@@ -125,9 +126,11 @@ public sealed class Shard
         ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientsLifeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
+        Conflicts = new ConflictDetector(this);
         Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), Locks)
         {
             Young = Tombstones.Young,
+            Conflicts = Conflicts,
             Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
@@ -340,6 +343,8 @@ public sealed class Shard
     internal HintReplay HintReplay { get; }
 
     internal Promises Promises { get; }
+
+    internal ConflictDetector Conflicts { get; }
 
     internal Registers Registers { get; } = new();
 

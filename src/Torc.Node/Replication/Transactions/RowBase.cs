@@ -39,7 +39,7 @@ internal readonly record struct RowBase(
             row.IsDeleted && version == watermark ? version.Next : Version.None,
             version,
             row.Digest,
-            RequestIdsOf(shard, key, row));
+            RequestIdsOf(shard, key, row, watermark.Stamp));
     }
 
     /// <summary>Encodes the base of a held row.</summary>
@@ -55,7 +55,7 @@ internal readonly record struct RowBase(
         Version unseen = Version.Max(row.MaxVersion, collected).Next;
         bytes.WriteVersion(unseen < promised ? unseen : promised);
         bytes.WriteUInt64(row.Digest);
-        bytes.Write(RequestIdsOf(shard, key, row));
+        bytes.Write(RequestIdsOf(shard, key, row, shard.GcWatermarks.InEffect(key.Partition)));
         return bytes.Written.ToArray();
     }
 
@@ -70,7 +70,7 @@ internal readonly record struct RowBase(
         };
     }
 
-    private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row)
+    private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row, ulong collectedUpTo)
     {
         ByteWriter kept = shard.Delta;
         kept.Clear();
@@ -87,6 +87,7 @@ internal readonly record struct RowBase(
                 RowChanges.Write(kept, change);
         }
         AppliedRequests.WritePlainWrite(shard, row, kept);
+        shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
         return kept.Written.ToArray();
     }
 }

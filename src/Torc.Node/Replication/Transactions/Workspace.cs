@@ -299,7 +299,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         bool isHere = shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition);
         bool isSupported = IsOnlyReplica
             ? isHere && policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
-            : policy == KeyspacePolicy.Lww;
+            : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
         Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
         Meet(contention);
         if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is LockOperation)

@@ -88,7 +88,7 @@ internal static class ClusterChangeCommands
         };
         var policy = new Option<string>("--policy")
         {
-            Description = "How concurrent writes to a key are resolved: lww, linearizable or siblings.",
+            Description = "How concurrent writes to a key are resolved: lww, linearizable, siblings or active-active.",
             HelpName = "POLICY",
         };
         Command command = Change(

@@ -81,6 +81,7 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
         ],
         ["config"] = ConfigurationCommand.Examples,
         ["hotkeys"] = HotKeysCommand.Examples,
+        ["conflicts"] = ConflictsCommand.Examples,
         ["backup"] = BackupCommand.Examples,
         ["restore"] = RestoreCommand.Examples,
         ["import"] = ImportCommand.Examples,

@@ -85,7 +85,7 @@ internal static class HotKeysCommand
         return ExitCode.Failed;
     }
 
-    private static string NameOf(RespValue key)
+    internal static string NameOf(RespValue key)
     {
         if (key["key"] is not { IsNull: false } name)
             return "(no permission to read)";

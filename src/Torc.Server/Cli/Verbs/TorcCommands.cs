@@ -71,6 +71,7 @@ public static class TorcCommands
             RingCommand.Make(),
             BackupCommand.Make(),
             HotKeysCommand.Make(),
+            ConflictsCommand.Make(),
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
             RestoreCommand.Make(),

@@ -100,6 +100,9 @@ internal static class NodeMetricsPage
         to.Single("torc_keys", MetricType.Gauge, "Live keys in this node's replicas.", totals.LiveKeys);
         to.Single("torc_evicted_keys_total", MetricType.Counter, "Keys that this node evicted to free memory.",
             host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.Evicted));
+        to.Single("torc_conflict_lost_writes_total", MetricType.Counter,
+            "Writes of this data center that this node's replicas discarded for a concurrent write in another.",
+            host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.LostWrites));
         to.Single("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
             host.Parts.Node.Options.MaxMemoryBytes);
         to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithDeadline);

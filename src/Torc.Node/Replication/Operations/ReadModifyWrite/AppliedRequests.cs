@@ -47,14 +47,20 @@ internal static class AppliedRequests
     /// <remarks>
     /// It names also those right in front of it that found nothing to do: <paramref name="unnamed"/>, which is emptied.
     /// </remarks>
-    public static void WriteBatched(Shard shard, Request request, in RowView row, ByteWriter unnamed, ByteWriter answer, ByteWriter to)
+    public static void WriteBatched(
+        Shard shard, Request request, in RowView row, Version stamp, ByteWriter unnamed, ByteWriter answer,
+        ByteWriter to)
     {
         to.Clear();
-        to.Write(row.Changes);
+        if (request.Policy == KeyspacePolicy.ActiveActive)
+            Lineage.CopyRequestIds(row.Changes, to);
+        else
+            to.Write(row.Changes);
         to.Write(unnamed.Written);
         unnamed.Clear();
         shard.InDoubt.RecordUnwritten(request, to);
         WriteOwn(shard, request, answer, to);
+        shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Rows;
@@ -33,6 +34,8 @@ internal static class LastWriter
         Shard shard = operation.Shard;
         if (!row.IsWhole || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
             return false;
+        if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
+            return false; // a lineage tells writes apart by their timestamps
         // Acknowledged by this replica alone, the write could lose to a one-round command on the other two.
         bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
         if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))

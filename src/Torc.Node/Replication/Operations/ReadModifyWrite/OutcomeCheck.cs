@@ -91,7 +91,9 @@ internal sealed class OutcomeCheck(KeyOperation operation)
             if (replica == local)
                 continue;
             ushort node = operation.Replicas[replica];
-            if (operation.Shard.View.IsUp(node))
+            if (!rule.Members.Contains(replica))
+                _others = _others.With(replica); // another data center has no say in a local write
+            else if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
                     operation.Request.Key, stamp, change, mindsFlush);

@@ -77,12 +77,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     public ReadModifyWriteOperation(Shard shard)
         : base(shard) => (_outcomeCheck, _batch) = (new OutcomeCheck(this), new BatchedUpdates(this));
 
-    protected override ConsistencyLevel ReadLevel => Levels.AtLeastQuorumOfAll(IsRead ? Request.ReadLevel : Request.WriteLevel);
+    protected override ConsistencyLevel ReadLevel => Request.HasLocalOrder
+        ? ConsistencyLevel.LocalQuorum
+        : Levels.AtLeastQuorumOfAll(IsRead ? Request.ReadLevel : Request.WriteLevel);
 
     /// <summary>
-    /// A read writes back at QUORUM for the sake of later readers, whatever its connection's write level is.
+    /// A read writes back to a quorum for the sake of later readers, whatever its connection's write level is.
     /// </summary>
-    protected override ConsistencyLevel EffectiveWriteLevel => IsRead ? ConsistencyLevel.Quorum : Request.WriteLevel;
+    protected override ConsistencyLevel EffectiveWriteLevel => IsRead ? QuorumLevel : Request.WriteLevel;
+
+    private ConsistencyLevel QuorumLevel =>
+        Request.HasLocalOrder ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum;
 
     protected override WriteRoute Route =>
         Phase == UpdatePhase.Batched ? WriteRoute.Batched : _maySkipRead ? WriteRoute.LastWriter : WriteRoute.TwoRounds;
@@ -201,8 +206,22 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             AnswerUnknown(ReplacedReason);
         else if (Shard.Chunks.Lacks(Request, row))
             Adopt(row);
-        else
+        else if (!TryKeepTotals(row))
             OnReady(row, _promise);
+    }
+
+    /// <summary>
+    /// Hands the change of a counter's TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row
+    /// would discard the increments that other data centers are making.
+    /// </summary>
+    private bool TryKeepTotals(in RowView row)
+    {
+        if (!Request.HasLocalOrder || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || !row.HasTotals
+            || MayBeApplied || Request.RequestId.Node == RequestId.ByClient)
+            return false;
+        Shard.Pool.TakeLocalUpdate().Begin(Request, isNext: true);
+        End();
+        return true;
     }
 
     /// <summary>
@@ -214,6 +233,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         LargeEdit edit = RowWriter.Again(Delta, _promise, row)!;
         AppliedRequests.Write(Shard, Request, row, null, _changes);
         MarkAsRewrite(row, _promise);
+        Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _changes);
         edit.NameChanges(_promise, _changes.Written, out RowView made);
         PreviousWrite follows = LastWriter.Of(Shard, row, made, Version.None, edit, _difference);
         if (Shard.ApplyReplicated(RecordKey, made, CompletedRead).Outcome == ApplyOutcome.Applied)
@@ -251,7 +271,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
         Version promise = NewBallot(row);
         Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
-        QuorumRule quorum = RuleOf(ConsistencyLevel.Quorum);
+        QuorumRule quorum = RuleOf(QuorumLevel);
         OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
     }
 
@@ -404,7 +424,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnMovedAway(); // the request is deferred until the key's write batch has finished
             return;
         }
-        if (!TryRead(finished, out RowView row, out _))
+        if (!TryRead(finished, out RowView row, out _) || TryKeepTotals(row))
             return;
         if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
             _earlier = EarlierOutcome.Unknown;
@@ -492,9 +512,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Check.That(HoldsKey && !Request.RequestId.IsNone); // the queue orders commands, and the ID makes retries safe
         Check.That(last.IsNone || !MayBeApplied); // only a quorum read can find an earlier attempt
         _batch.Forget(); // left over from an attempt that found the log full
-        bool isAgreed = (Replicas.Length == 1 || (last.IsNone && Reading.IsAgreed)) && Shard.Registers.MayShow(this, row);
         bool isRelative = false;
         bool isMade = BeginChange(row, out ReadOnlySpan<byte> answer);
+        bool isAgreed = IsSettled(row, hasRead: last.IsNone, isMade);
         bool changes = !isMade && TryRunHandler(row, stamp, out isRelative);
         if (_fault is not null)
         {
@@ -533,6 +553,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         AppliedRequests.Write(Shard, Request, row, isNamed || mayBeRetried ? Reply : null, _changes, TagOf(stamp));
         if (!changes || IsRewriteCommand)
             MarkAsRewrite(row, stamp);
+        Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _changes);
         RowView made;
         if (_edit is not null)
         {
@@ -561,6 +582,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _batch.OnSent();
         Send(stamp, _row, applied, follows);
     }
+
+    /// <summary>
+    /// Whether a reply may rely on the row without writing it back. In an active-active database, an earlier attempt
+    /// may have reached the quorum inside another data center's row, which bypasses promises and so commits nothing.
+    /// </summary>
+    private bool IsSettled(in RowView row, bool hasRead, bool hasEarlierAttempt) =>
+        (Replicas.Length == 1 || (hasRead && (Reading.IsAgreed || Reading.IsRepaired)))
+        && Shard.Registers.MayShow(this, row)
+        && !(hasEarlierAttempt && Shard.Conflicts.MayHaveBypassedPromises(Request, row));
 
     /// <summary>
     /// Clears the previous attempt. Returns true if the row has recorded the request, and takes its reply.
@@ -681,7 +711,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (_fault is not null || (anyValue && !isRelative) || (!changes && Request.Session is null))
             return false;
         if (changes)
-            AppliedRequests.WriteBatched(Shard, Request, row, unnamed, Reply, _changes);
+            AppliedRequests.WriteBatched(Shard, Request, row, stamp, unnamed, Reply, _changes);
         else
             AppliedRequests.WriteOwn(Shard, Request, Reply, unnamed);
         return true;

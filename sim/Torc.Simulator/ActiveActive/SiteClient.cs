@@ -1,0 +1,119 @@
+using Torc.Base;
+using Torc.Core.Replication;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Clients;
+
+namespace Torc.Simulator.ActiveActive;
+
+internal enum SiteAction
+{
+    AddLocally,
+    AddGlobally,
+    Read,
+
+    /// <summary>GETDEL, whose reply accounts for the tokens that it removes.</summary>
+    Take,
+
+    /// <summary>Sets a TTL that does not end within the run.</summary>
+    Expire,
+}
+
+/// <summary>A finished call. Its reply is null if the connection was lost.</summary>
+internal sealed record SiteCall(
+    int Site, TokenKey Key, SiteAction Action, string Token, long StartMicros, long EndMicros, RespValue? Reply)
+{
+    public bool IsDone => Reply is { IsError: false };
+
+    public bool IsAcknowledgedAdd => IsDone && Action is SiteAction.AddLocally or SiteAction.AddGlobally;
+
+    public string[] Seen => IsDone && Action is SiteAction.Read or SiteAction.Take ? Key.TokensIn(Reply!) : [];
+
+    public override string ToString() =>
+        $"{Action} {Token} on {Key.Name} at site {Site}, {StartMicros}..{EndMicros} us: {Reply?.ToString() ?? "lost"}";
+}
+
+/// <summary>A client that connects only to the nodes of its own site, and records its calls.</summary>
+internal sealed class SiteClient(CallerContext context, int number, int sites, SeededRandom random)
+{
+    public const int PerSite = 4;
+    public const long PatienceMicros = 10_000_000, BeatMicros = 150_000;
+
+    private const long GenerationMicros = 1_500_000;
+    private const int CallsPerBeat = 4;
+    private const string Script = "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))";
+
+    private readonly Caller _caller = new(
+        context with { Machines = () => [.. context.Machines().Where(node => node.Id % sites == number % sites)] },
+        number, random)
+    {
+        Level = ConsistencyLevel.LocalQuorum,
+    };
+
+    private bool _isStopped;
+
+    public List<SiteCall> Calls { get; } = [];
+
+    public bool IsBusy => _caller.IsBusy;
+
+    private int Site => number % sites;
+
+    /// <summary>Calls come in bursts on a common beat and on common keys, so that few cause many races.</summary>
+    public void Start() => _caller.After(
+        random.Between(0, 1_000)
+            + (Calls.Count % CallsPerBeat == 0 ? BeatMicros - (context.Queue.NowMicros % BeatMicros) : 0),
+        () => _caller.Connect(PatienceMicros, Send));
+
+    public void Stop() => _isStopped = true;
+
+    private void Send()
+    {
+        if (_isStopped)
+            return;
+        long start = context.Queue.NowMicros;
+        (TokenKey key, SiteAction action) = Draw(start);
+        string token = $"{number}.{Calls.Count}";
+        _caller.Call(CommandsFor(key, action, token), PatienceMicros, replies =>
+        {
+            Calls.Add(new SiteCall(Site, key, action, token, start, context.Queue.NowMicros, replies?[^1]));
+            if (random.Chance(0.05))
+                _caller.Leave();
+            Start();
+        });
+    }
+
+    /// <summary>
+    /// A site's first client makes the global writes, and its second competes with them. The other two stay away from
+    /// those keys, because a transaction that a cut interrupts keeps its keys locked.
+    /// </summary>
+    private (TokenKey Key, SiteAction Action) Draw(long nowMicros)
+    {
+        int role = number / sites;
+        long beat = nowMicros / BeatMicros;
+        long generation = beat % 5 == 0 ? 0 : nowMicros / GenerationMicros;
+        var type = (TokenType)((generation + sites) % (role < 2 ? 4 : 3));
+        var key = new TokenKey(generation, type, beat % 3 == 0 ? null : Site, HasGlobalWrites: role < 2);
+        TokenKey ofAnySite = key.Owner is null ? key : key with { Owner = random.Below(sites) };
+        if (role == 0)
+            return (ofAnySite, SiteAction.AddGlobally);
+        if (random.Chance(0.25))
+            return (key.HasGlobalWrites ? key : ofAnySite, SiteAction.Read);
+        if (type == TokenType.List || random.Chance(0.1))
+            return (key, SiteAction.Expire);
+        return (key, type == TokenType.String && random.Chance(0.2) ? SiteAction.Take : SiteAction.AddLocally);
+    }
+
+    private string[][] CommandsFor(TokenKey key, SiteAction action, string token)
+    {
+        string[] add = key.Add(token);
+        return action switch
+        {
+            SiteAction.Read => [key.Read],
+            SiteAction.Take => [["GETDEL", key.Name]],
+            SiteAction.Expire => [["EXPIRE", key.Name, "100000"]],
+            SiteAction.AddGlobally when key.Type != TokenType.List || random.Chance(0.3) => random.Chance(0.5)
+                ? [["EVAL", Script, "1", key.Name, add[0], .. add[2..]]]
+                : [["MULTI"], add, ["EXEC"]],
+            _ => [add],
+        };
+    }
+}

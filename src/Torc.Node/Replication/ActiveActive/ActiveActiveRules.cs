@@ -1,0 +1,39 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Node.Replication.ActiveActive;
+
+/// <summary>
+/// Decides which quorum a command needs in an active-active database. docs/internals/active-active.md has the design.
+/// </summary>
+internal static class ActiveActiveRules
+{
+    /// <summary>Explains, in an UNAVAILABLE error, why a command fails although other writes work.</summary>
+    public const string Explanation =
+        "in an active-active database, lists, streams, scripts, transactions and commands at QUORUM need a majority "
+        + "of the replicas in every data center";
+
+    /// <summary>Whether several data centers can write the database, given by its storage ID, independently.</summary>
+    public static bool Apply(ClusterMap map, byte place) =>
+        map.DataCentreCount > 1 && map.PolicyAt(place) == KeyspacePolicy.ActiveActive;
+
+    /// <summary>
+    /// The level by which replicas are counted. A plain majority, such as three replicas in one data center and one in
+    /// the other, need not overlap a local quorum, so a local write could undo a transaction without having seen it.
+    /// </summary>
+    public static ConsistencyLevel EffectiveLevel(ClusterMap map, byte place, ConsistencyLevel level) =>
+        level == ConsistencyLevel.Quorum && Apply(map, place) ? ConsistencyLevel.EachQuorum : level;
+
+    /// <summary>Whether a command may keep a local write level. Some reads write too, to update roll-ups.</summary>
+    public static bool MayWriteLocally(CommandSpec spec) =>
+        spec is { IsTransaction: null, OnTransaction: null, Blocking: null, IsScript: false, NeedsGlobalOrder: false }
+        && (spec.Has(CommandFlags.ReadOnly) || (spec.IsWrite && !spec.Keys.IsNone));
+
+    /// <summary>
+    /// Whether a request at a local level runs Paxos among the local replicas. An increment does not, because it goes
+    /// into its coordinator's total, which merges with those of other data centers instead of replacing them.
+    /// </summary>
+    public static bool UsesLocalPromises(Request request) => request.Policy == KeyspacePolicy.ActiveActive
+        && !(request.Spec.Has(CommandTraits.AddsToTotal) && request.RequestId.IsNone);
+}

@@ -1,0 +1,120 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Counting;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.ActiveActive;
+
+/// <summary>Writes of this data center that a newer row lacks. The default value means none.</summary>
+/// <param name="Count">The number of writes.</param>
+/// <param name="LastStamp">The timestamp of the last of them.</param>
+internal readonly record struct LostWrites(int Count, ulong LastStamp);
+
+/// <summary>
+/// Maintains the <see cref="Lineage"/> of the rows in active-active databases, and finds the writes that lose to a
+/// concurrent write in another data center.
+/// </summary>
+/// <remarks>
+/// Only the losing data center reports a write. A local quorum stored it, so a replica there must replace it some day.
+/// The winning side may never receive the loser, or receive it many times.
+/// </remarks>
+internal sealed class ConflictDetector(Shard shard)
+{
+    private readonly Lineage _older = new(), _newer = new();
+
+    public ConflictLog Log { get; } = new(shard.Node.Identity.ShardCount);
+
+    private uint OwnSite => SiteOf(shard.View.Self);
+
+    public bool Covers(byte keyspace) => shard.View.Map?.PolicyAt(keyspace) == KeyspacePolicy.ActiveActive;
+
+    /// <summary>Whether another data center wrote the row at a local level, and so without asking this one.</summary>
+    public bool IsRemote(byte keyspace, in RowView row) =>
+        Covers(keyspace) && row.IsWhole && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
+
+    /// <summary>Whether some replica in the request's quorum takes the row for a remote one.</summary>
+    public bool MayHaveBypassedPromises(Request request, in RowView row) => request.HasLocalOrder
+        ? IsRemote(request.Keyspace, row)
+        : Covers(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
+
+    /// <summary>Appends the lineage of the row that a read-modify-write builds on the given one.</summary>
+    public void WriteLineage(Request request, in RowView basis, Version stamp, bool isChange, ByteWriter requestIds)
+    {
+        if (request.Policy != KeyspacePolicy.ActiveActive)
+            return;
+        Load(_newer, basis, shard.GcWatermarks.InEffect(request.Partition));
+        _newer.Writer = request.HasLocalOrder ? OwnSite : Lineage.AllSites;
+        if (request.HasLocalOrder)
+            _newer.Add(_newer.Writer, stamp.Stamp, isChange);
+        _newer.WriteTo(requestIds);
+    }
+
+    /// <summary>Appends the lineage of the row that a transaction builds on the given one.</summary>
+    public void WriteLineage(byte keyspace, in RowView basis, ulong collectedUpTo, ByteWriter requestIds)
+    {
+        if (!Covers(keyspace))
+            return;
+        Load(_newer, basis, collectedUpTo);
+        _newer.Writer = Lineage.AllSites;
+        _newer.WriteTo(requestIds);
+    }
+
+    /// <summary>Compares a row with the one that is about to replace it.</summary>
+    public LostWrites Compare(in RowView older, in RowView newer)
+    {
+        // A tombstone without request IDs comes from expiry, eviction or a flush.
+        if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.NamesChanges))
+            return default;
+        Load(_older, older);
+        Load(_newer, newer);
+        uint site = OwnSite;
+        var missing = new LostWrites(_older.CountMissingFrom(_newer, site), _older.LastWriteOf(site));
+        // Every other write has read a quorum here, so it can only have dropped an attempt that was never
+        // acknowledged. Increments are the exception, because promises do not stop them.
+        return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasTotals ? missing : default;
+    }
+
+    /// <summary>
+    /// Checks two rows of a local write's quorum read. An incomplete write of all data centers may be built on the
+    /// winner of a conflict, and the local write may replace the loser before its replicas have seen either.
+    /// </summary>
+    public void CompareAnswers(in RecordKey key, in RowView one, in RowView other)
+    {
+        if (one.MaxVersion > other.MaxVersion)
+            CompareAnswers(key, other, one);
+        else if (WriterOf(other) == Lineage.AllSites)
+            Report(key, Compare(one, other));
+    }
+
+    public void Report(in RecordKey key, LostWrites lost)
+    {
+        if (lost.Count > 0 && Log.TryAdd(key, lost))
+            shard.Keys.LoseToConflict(lost.Count);
+    }
+
+    private uint WriterOf(in RowView row)
+    {
+        _newer.Load(row);
+        return _newer.Writer;
+    }
+
+    /// <summary>A counter's totals do not say how many increments they hold, so each counts as one write.</summary>
+    private void Load(Lineage lineage, in RowView row, ulong collectedUpTo = 0)
+    {
+        lineage.Load(row, collectedUpTo);
+        if (!row.HasTotals)
+            return;
+        foreach (RowCell cell in row.Cells)
+        {
+            if (Totals.IsCounted(cell, row.BaseVersion))
+                lineage.Add(SiteOf(cell.Version.Actor.NodeId), cell.Version.Stamp, isChange: true);
+        }
+    }
+
+    /// <summary>Hashes the name, because the numbers of data centers change from one map to the next.</summary>
+    private uint SiteOf(ushort node) =>
+        (uint)StableHash.Hash64(MemoryMarshal.AsBytes((shard.View.Map!.NodeOf(node)?.DataCentre).AsSpan())) | 1;
+}

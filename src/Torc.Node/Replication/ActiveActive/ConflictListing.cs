@@ -1,0 +1,53 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.ActiveActive;
+
+/// <summary>A node's latest conflicts, which it sends to another node inside a RESP string.</summary>
+/// <remarks>
+/// <code>
+/// has overflowed u8 | for each key: id u64, place u8, name blob, is truncated u8, writes i64, last timestamp u64
+/// </code>
+/// </remarks>
+internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Conflicts)
+{
+    public static ConflictListing Of(IReadOnlyList<Shard> shards, int count) => new(
+        shards.Any(static shard => shard.Conflicts.Log.HasOverflowed),
+        [
+            .. shards.SelectMany(static shard => shard.Conflicts.Log.Entries)
+                .OrderByDescending(static conflict => (conflict.LastStamp, conflict.Id)).Take(count),
+        ]);
+
+    /// <summary>Returns null if the reply is an error or malformed.</summary>
+    public static ConflictListing? Read(ReadOnlySpan<byte> reply)
+    {
+        if (ReplyReader.IsError(reply))
+            return null;
+        var from = new ByteReader(ReplyReader.BulkOf(reply));
+        var listing = new ConflictListing(from.ReadByte() != 0, []);
+        while (from.Remaining > 0 && !from.Failed)
+        {
+            listing.Conflicts.Add(new Conflict(
+                from.ReadUInt64(), from.ReadByte(), from.ReadBlob().ToArray(), from.ReadByte() != 0, from.ReadInt64(),
+                from.ReadUInt64()));
+        }
+        return from.Failed ? null : listing;
+    }
+
+    public void Write(ByteWriter reply)
+    {
+        using var to = new ByteWriter();
+        to.WriteByte(HasOverflowed ? (byte)1 : (byte)0);
+        foreach (Conflict conflict in Conflicts)
+        {
+            to.WriteUInt64(conflict.Id);
+            to.WriteByte(conflict.Place);
+            to.WriteBlob(conflict.Name);
+            to.WriteByte(conflict.IsTruncated ? (byte)1 : (byte)0);
+            to.WriteInt64(conflict.Writes);
+            to.WriteUInt64(conflict.LastStamp);
+        }
+        reply.Bulk(to.Written);
+    }
+}

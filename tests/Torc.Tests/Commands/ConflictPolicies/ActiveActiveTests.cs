@@ -1,0 +1,325 @@
+using System.Text.RegularExpressions;
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Replication.ActiveActive;
+using Torc.Storage;
+using Torc.Tests.Commands.Indexes;
+using Torc.Tests.Node;
+
+namespace Torc.Tests.Commands.ConflictPolicies;
+
+/// <summary>Nodes 0, 2 and 4 are the east (dc0), and nodes 1, 3 and 5 the west (dc1). All store every key.</summary>
+public sealed class ActiveActiveTests
+{
+    private const int East = 0, West = 1;
+    private const string Increment = "EVAL return(redis.call('HINCRBY',KEYS[1],'n',1)) 1 k";
+
+    private readonly IndexedCluster _cluster = new(
+        6, partitions: 2, shards: 1, dataCentres: 2, options: new NodeOptions { TombstoneAgeMs = 2_000 });
+
+    public ActiveActiveTests() => Ask(East, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
+
+    private LoopCluster Loop => _cluster.Loop;
+
+    [Fact]
+    public void Both_sides_of_a_cut_write_every_local_type_and_the_later_write_wins()
+    {
+        string[] writes =
+        [
+            "HSET h f #", "SADD s #", "ZADD z 1 #", "JSON.SET j $ #", "TS.ADD t # #", "SET v #", "PFADD p #",
+            "GEOADD g 1 1 #", "BF.ADD b #", "SETBIT bits # 1", "TORC.REQUEST id# HINCRBY r f #",
+        ];
+        string[] keys = ["h", "s", "z", "j", "t", "v", "p", "g", "b", "bits", "r"];
+        Cut();
+        foreach (string write in writes)
+            WriteLocally(East, write.Replace('#', '1'));
+        foreach (string write in writes)
+            WriteLocally(West, write.Replace('#', '2'));
+        string[] winners = [.. keys.Select(key => Ask(West, $"DUMP {key}"))];
+        Ask(2, "HGET h f").ShouldBe("$1 1");
+
+        Heal();
+
+        keys.Select(key => Ask(East, $"DUMP {key}")).ShouldBe(winners);
+        Conflicts().ShouldBe(keys.Select(static key => $"{key} dc0 1"), ignoreOrder: true);
+        Ask(East, "INFO stats").ShouldContain($"torc_conflict_lost_writes:{keys.Length}");
+        Ask(West, "INFO stats").ShouldContain("torc_conflict_lost_writes:0");
+    }
+
+    [Fact]
+    public void Pipelines_and_commands_on_several_keys_need_no_other_data_center()
+    {
+        Cut();
+
+        _cluster[2].CallTogether(
+            "HSET a f 1", "EXPIRE a 99", "SADD b x", "MSET c 1 d 2", "MGET c d", "HGET a f", "EXISTS a b", "SUNION b e",
+            "TS.CREATE t", "TS.CREATE u", "TS.MADD t 1 1 u 2 2", "DEL a b", "UNLINK c")
+            .ShouldBe(":1 :1 :1 +OK *2 $1 1 $1 2 $1 1 :2 *1 $1 x +OK +OK *2 :1 :2 :2 :1");
+        Ask(2, "DBSIZE").ShouldBe(":3");
+        Ask(2, "KEYS d").ShouldBe("*1 $1 d");
+    }
+
+    [Fact]
+    public void A_local_write_does_not_overtake_a_global_one_in_its_pipeline()
+    {
+        Cut();
+        _cluster[East].CallTogether("LPUSH queue job", "HSET k f 1").ShouldBe("");
+        Ask(2, "EXISTS k").ShouldBe(":0");
+
+        Heal();
+
+        _cluster.Await(East).ShouldBe(":1 :1");
+    }
+
+    [Fact]
+    public void Queues_scripts_and_transactions_explain_why_they_fail()
+    {
+        Ask(East, "SET a 1");
+        KillWest(1, 3, 5);
+
+        foreach (string command in new[] { "LPUSH l x", "XADD x * f 1", Increment, "RENAME a b", "BZPOPMIN z 1" })
+            Ask(East, command).ShouldMatch("^-UNAVAILABLE .*active-active");
+        _cluster.Await(East, _cluster[East].CallTogether("MULTI", "HSET k f 1", "EXEC")).ShouldContain("active-active");
+        WriteLocally(East, "HSET k f 1");
+    }
+
+    /// <summary>Nodes 3 and 5 are a local quorum, which could overwrite the result without having seen it.</summary>
+    [Theory]
+    [InlineData(Increment)]
+    [InlineData("LPUSH k x")]
+    public void A_majority_that_misses_a_local_quorum_commits_nothing(string command)
+    {
+        KillWest(3, 5);
+
+        Ask(East, command).ShouldStartWith("-UNAVAILABLE");
+        Ask(East, "EXISTS k").ShouldBe(":0");
+    }
+
+    [Fact]
+    public void Writes_that_have_seen_each_other_are_no_conflict()
+    {
+        for (int round = 0; round < 6; round++)
+        {
+            Ask(round, "HINCRBY k n 1").ShouldBe($":{(2 * round) + 1}");
+            Ask(round / 2, Increment).ShouldBe($":{(2 * round) + 2}");
+        }
+        string[] writes = ["DEL k", "INCR k", "INCR k", "SET k 1", "INCR k", "DEL k", "SET k x PX 5", "SADD k x"];
+        foreach ((int index, string write) in writes.Index())
+            WriteLocally(index % 2, write);
+        WriteLocally(East, "FLUSHDB");
+        WriteLocally(West, "HSET k f 1");
+
+        Conflicts().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("HSET k f 1", "DEL k", "+none")]
+    [InlineData("DEL k", "EXPIRE k 100", "+hash")]
+    [InlineData("HSET k f 1", "SET k 1", "+string")]
+    [InlineData("HSET k f 1", "DEL k;INCR k", "+string")]
+    [InlineData("PEXPIRE k 1", "HSET k f 1", "+hash")]
+    [InlineData("HSET k f 1", "PEXPIRE k 1", "+none")]
+    public void Deletes_and_expiry_conflict_like_other_writes_however_long_the_cut(string lost, string won, string type)
+    {
+        Ask(East, Increment).ShouldBe(":1");
+        Cut();
+        WriteLocally(East, lost);
+        foreach (string write in won.Split(';'))
+            WriteLocally(West, write);
+        Loop.Elapse(5_000);
+
+        Heal(dropsMessages: true);
+
+        Ask(East, "TYPE k").ShouldBe(type);
+        Ask(West, "TYPE k").ShouldBe(type);
+        Conflicts().ShouldBe(["k dc0 1"]);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50_000)]
+    public void Each_lost_write_of_a_busy_key_is_counted_once(int bytes)
+    {
+        WriteLocally(East, $"HSET k padding {new string('x', bytes)}");
+        Cut();
+        _cluster[2].CallTogether([.. Enumerable.Repeat("HINCRBY k n 1", 50)]).ShouldEndWith(":49 :50");
+        WriteLocally(West, "HSET k n west");
+
+        Heal(waitMs: 0);
+
+        Ask(East, "HGET k n").ShouldBe("$4 west");
+        Conflicts().ShouldBe(["k dc0 50"]);
+    }
+
+    [Fact]
+    public void Counters_with_a_TTL_add_up_until_they_are_replaced()
+    {
+        Cut();
+        foreach (int node in new[] { East, West, East })
+        {
+            WriteLocally(node, "INCR k");
+            WriteLocally(node, "EXPIRE k 100");
+        }
+        Heal();
+        Ask(West, "GET k").ShouldBe("$1 3");
+        Conflicts().ShouldBeEmpty();
+
+        Cut();
+        WriteLocally(West, "SET k 0");
+        WriteLocally(East, "INCR k");
+        Heal();
+
+        Ask(East, "GET k").ShouldBe("$1 0");
+        Conflicts().ShouldBe(["k dc0 1"]);
+    }
+
+    [Fact]
+    public void A_command_that_changes_nothing_does_not_undo_a_remote_write()
+    {
+        int coordinator = _cluster[0].ReplicasOf("k").First(static node => node % 2 == West);
+        int[] others = [.. new[] { 1, 3, 5 }.Where(node => node != coordinator)];
+        ForEachLink((_, to) => others.Contains(to), Loop.Cut);
+        WriteLocally(East, "SADD k a");
+        Loop.Elapse(500); // the relay may be one of the others
+        Cut();
+        ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Lose);
+        ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Heal);
+        WriteLocally(East, "SADD k b");
+        Loop.Elapse(20);
+
+        Ask(coordinator, "SADD k a").ShouldBe(":0");
+        Heal();
+
+        Ask(West, "SCARD k").ShouldBe(":2");
+        Conflicts().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Indexes_and_roll_ups_work_during_a_cut_and_follow_the_winner()
+    {
+        foreach (string command in new[] { "TS.CREATE t", "TS.CREATE sum", "TS.CREATERULE t sum AGGREGATION sum 10" })
+            Ask(East, command).ShouldBe("+OK");
+        Ask(East, IndexedCluster.Create).ShouldBe("+OK");
+        Cut();
+        WriteLocally(East, "HSET d:1 t east");
+        WriteLocally(West, "HSET d:1 t west");
+        WriteLocally(West, "TS.ADD t 1 7");
+        WriteLocally(West, "TS.ADD t 11 1");
+        _cluster.Count(East, "@t:{east}").ShouldBe("1");
+        Ask(West, "TS.RANGE sum - +").ShouldEndWith("7");
+
+        Heal();
+
+        _cluster.Count(East, "@t:{east}").ShouldBe("0");
+        _cluster.Count(East, "@t:{west}").ShouldBe("1");
+    }
+
+    [Fact]
+    public void The_listing_follows_SWAPDB_and_respects_ACLs()
+    {
+        Cut();
+        WriteLocally(East, "MSET open 1 secret 1");
+        WriteLocally(West, "MSET open 2 secret 2");
+        Heal();
+        Ask(East, "SWAPDB 0 1").ShouldContain("different conflict policies");
+        Ask(East, "TORC.CLUSTER POLICY 1 active-active").ShouldBe("+OK");
+        Ask(East, "SWAPDB 0 1").ShouldBe("+OK");
+        Ask(East, "ACL SETUSER ops on nopass ~open +@all").ShouldBe("+OK");
+        Ask(East, "ACL SETUSER app on nopass ~* +@all -@admin").ShouldBe("+OK");
+        Ask(East, "AUTH ops x").ShouldBe("+OK");
+        KillWest(5);
+
+        string reply = Ask(East, "TORC.CONFLICTS");
+
+        reply.ShouldContain("open $3 cut :0 $2 db :1");
+        reply.ShouldNotContain("secret");
+        reply.ShouldEndWith("more :0 $10 overflowed :0 $13 missing-nodes *1 :5");
+        Ask(East, "TORC.CONFLICTS COUNT 1").ShouldContain("more :1");
+        Ask(East, "TORC.CONFLICTS COUNT 0").ShouldStartWith("-ERR syntax error");
+        Ask(East, "AUTH app x").ShouldBe("+OK");
+        Ask(East, "TORC.CONFLICTS").ShouldStartWith("-NOPERM");
+    }
+
+    [Fact]
+    public void The_log_is_bounded()
+    {
+        var log = new ConflictLog(shardCount: ConflictLog.KeysPerNodeMax / 2);
+
+        for (int length = 1; length <= 3; length++)
+            log.TryAdd(new RecordKey(0, 0, new byte[100 * length]), new LostWrites(1, 1)).ShouldBeTrue();
+
+        log.HasOverflowed.ShouldBeTrue();
+        log.Entries.Select(static entry => (entry.Name.Length, entry.IsTruncated))
+            .ShouldBe([(200, false), (ConflictLog.NameBytesMax, true)], ignoreOrder: true);
+    }
+
+    [Fact]
+    public void The_local_default_levels_end_with_the_policy()
+    {
+        Ask(East, "TORC.CONSISTENCY GET").ShouldContain("LOCAL_QUORUM");
+        Ask(East, "TORC.CLUSTER POLICY 0 lww").ShouldBe("+OK");
+        Ask(East, "TORC.CONSISTENCY GET").ShouldNotContain("LOCAL");
+    }
+
+    [Fact]
+    public void An_older_cluster_level_refuses_the_policy() =>
+        new IndexedCluster(1, levelMax: ClusterLevel.ActiveActive - 1).Ask(0, "TORC.CLUSTER POLICY 0 active-active")
+            .ShouldStartWith("-ERR the policy active-active requires cluster level 9");
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void The_policy_also_works_in_one_data_center(int nodes)
+    {
+        var cluster = new IndexedCluster(nodes);
+        cluster.Ask(0, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
+
+        cluster.Await(0, cluster[0].CallTogether("HSET k n 1", Increment, "SET c 1", "INCR c", "RPUSH l x", "DEL k c"))
+            .ShouldBe(":1 :2 +OK :2 :1 :2");
+    }
+
+    private static bool IsAcross(int from, int to) => from % 2 != to % 2;
+
+    private static void ForEachLink(Func<int, int, bool> isChosen, Action<int, int> action)
+    {
+        for (int from = 0; from < 6; from++)
+        {
+            foreach (int to in Enumerable.Range(0, 6).Where(to => to != from && isChosen(from, to)))
+                action(from, to);
+        }
+    }
+
+    private string Ask(int node, string command) => _cluster.Ask(node, command);
+
+    /// <summary>The write is later than all before it, and succeeds without waiting for a timer.</summary>
+    private void WriteLocally(int node, string command)
+    {
+        Loop.Elapse(20);
+        _cluster[node].Call(command.Split(' ')).ShouldMatch("^[^-]", command);
+    }
+
+    private IEnumerable<string> Conflicts()
+    {
+        string reply = Ask(West, "TORC.CONFLICTS");
+        reply.ShouldEndWith("missing-nodes *0");
+        return Regex.Matches(reply, @"key \$\d+ (\S+) .*? dc \$\d+ (\S+) \$11 lost-writes :(\d+)")
+            .Select(static match => match.Result("$1 $2 $3"));
+    }
+
+    private void KillWest(params int[] nodes)
+    {
+        Array.ForEach(nodes, Loop.Kill);
+        Loop.Elapse(100);
+    }
+
+    private void Cut() => ForEachLink(IsAcross, Loop.Cut);
+
+    private void Heal(bool dropsMessages = false, int waitMs = 2_000)
+    {
+        ForEachLink((from, to) => dropsMessages && IsAcross(from, to) && Loop.AreLinked(from, to), Loop.Lose);
+        ForEachLink(IsAcross, Loop.Heal);
+        ForEachLink((from, to) => !Loop.AreLinked(from, to), Loop.Link);
+        Loop.Run();
+        Loop.Elapse(waitMs);
+    }
+}

@@ -1,0 +1,32 @@
+using Torc.Simulator.ActiveActive;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Runs;
+
+public sealed class ActiveActiveRunTests
+{
+    private const int SeedsMax = 100;
+
+    [Fact]
+    public void Sites_keep_their_guarantees_under_cuts_and_node_faults()
+    {
+        ActiveActiveResult result = ActiveActiveRun.Run(seed: 3);
+
+        result.Violations.ShouldBeEmpty(result.Report());
+    }
+
+    [Theory]
+    [InlineData(Defect.PromiseNotGiven, SiteChecker.AtomicityInvariant)]
+    [InlineData(Defect.ChangeRenamed, SiteChecker.AtomicityInvariant)]
+    [InlineData(Defect.BaseUnchecked, SiteChecker.AtomicityInvariant)]
+    [InlineData(Defect.PolicyIgnored, SiteChecker.AvailabilityInvariant)]
+    [InlineData(Defect.ChangesUnnamed, SiteChecker.ReportInvariant)] // rows lose their lineage too
+    [InlineData(Defect.RootsAlwaysMatch, ActiveActiveRun.ConvergenceInvariant)]
+    public void A_deliberate_defect_is_caught(Defect defect, int invariant)
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly");
+
+        Enumerable.Range(3, SeedsMax).SelectMany(seed => ActiveActiveRun.Run((ulong)seed, defect).Violations)
+            .Any(violation => violation.Invariant == invariant).ShouldBeTrue();
+    }
+}
