@@ -49,7 +49,7 @@ public sealed class ConflictReportTests
     private static ToolResult Run(TorcNode node, params string[] words) =>
         Tool.Run("dotnet", [TorcProcess.Executable, .. words, $"--at=127.0.0.1:{node.Port}"]);
 
-    private static string Call(TorcNode node, params string[] command)
+    private static string? Call(TorcNode node, params string[] command)
     {
         using RespClient client = node.Connect();
         return client.Text(command);
