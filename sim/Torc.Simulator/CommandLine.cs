@@ -41,6 +41,7 @@ public sealed record CommandLine
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
+          --failover          instead: lose one of two data centers under load, fail over, and fail back
           --large-cluster N   instead: form a cluster of N nodes (8 to 1024), load it, and silence and repair one node
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
           --partitions N      with --capacity: the number of partitions (default 256)
@@ -76,6 +77,9 @@ public sealed record CommandLine
 
     /// <summary>Each seed is a <see cref="Days.SimulatedDay"/>.</summary>
     public bool Day { get; init; }
+
+    /// <summary>Each seed is a <see cref="Failovers.FailoverRun"/>.</summary>
+    public bool Failover { get; init; }
 
     /// <summary>The cluster sizes to measure with <see cref="Capacity"/>, instead of running faults.</summary>
     public IReadOnlyList<int> CapacitySizes { get; init; } = [];
@@ -200,6 +204,7 @@ public sealed record CommandLine
     {
         "--verbose" => this with { Verbose = true },
         "--day" => this with { Day = true },
+        "--failover" => this with { Failover = true },
         "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
         "--any-node" => this with { Capacity = Capacity with { GoesToOwner = false } },
         "--changes" => this with { Changes = true },

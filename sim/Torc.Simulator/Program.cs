@@ -3,6 +3,7 @@ using Torc.Simulator;
 using Torc.Simulator.ActiveActive;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
+using Torc.Simulator.Failovers;
 using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Recovery;
@@ -33,6 +34,18 @@ if (line.LargeClusterNodes is { } size)
         Console.WriteLine(result.Report());
         failures += result.HasPassed ? 0 : 1;
     }
+    return failures == 0 ? 0 : 1;
+}
+
+if (line.Failover || FailoverRun.Stages(line.Provoked))
+{
+    foreach ((bool hasPassed, string report) in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
+        .WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(seed => FailoverRun.Run(seed, line.Defect)))
+    {
+        Console.WriteLine(report);
+        failures += hasPassed ? 0 : 1;
+    }
+    Console.WriteLine($"{line.LastSeed - line.FirstSeed + 1} seeds, {failures} failed");
     return failures == 0 ? 0 : 1;
 }
 

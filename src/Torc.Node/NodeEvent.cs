@@ -112,6 +112,12 @@ public enum NodeEventKind
 
     /// <summary>Partition starts (Count 1) or stops (Count 0) counting toward the local levels only.</summary>
     LocalSyncChanged,
+
+    /// <summary>This node has learned of a failover that it survives. Detail: the lost data center.</summary>
+    FailedOver,
+
+    /// <summary>The data center in Detail and this node's side have declared each other lost.</summary>
+    SplitBrain,
 }
 
 /// <summary>

@@ -63,7 +63,7 @@ internal sealed record ClusterContext(
     public FormationSettings FormationOf(SimulatedMachine machine)
     {
         string own = SimulatedMachine.AddressOf(machine.Id);
-        string[] members = [.. Members().Where(address => address != own)];
+        string[] members = [.. (machine.Seeds ?? Members()).Where(address => address != own)];
         bool isFirst = machine.Id < Formation.FirstNodes.Count;
         bool knowsNobody = members.Length > 0 && machine.IsBlank && !members.Intersect(Formation.FirstNodes).Any();
         return isFirst && !knowsNobody ? Formation : Formation with { FirstNodes = [], Seeds = members.Length > 0 ? members : Formation.FirstNodes };

@@ -73,7 +73,8 @@ internal sealed class NodeHost
     public int Id => _machine.Id;
 
     /// <summary>By a member of a cluster whose members never change every greeting is to be taken.</summary>
-    public bool MayRefuse => _context.Settings.Changes.IsAny || Node.View.Membership != MembershipState.Member
+    public bool MayRefuse => _context.Settings.Changes.IsAny || _context.Settings.HasFailover
+        || Node.View.Membership != MembershipState.Member
         || (Node.View.Map is { } map && (map.Removed.Count > 0 || map.Nodes.Count != _context.Formation.FirstNodes.Count));
 
     public SeededRandom Random { get; }
@@ -396,7 +397,11 @@ internal sealed class NodeHost
         if (view == before)
             return;
         foreach (ShardHost shard in _shards)
+        {
             shard.Turn(target => target.OnViewChanged(view));
+            if (_context.Defect == Defect.MergeSkipped)
+                SkippedMerges.OnViewChanged(shard.Shard);
+        }
     }
 
     private void OnMapPersisted(ClusterMap map)
@@ -404,7 +409,8 @@ internal sealed class NodeHost
         _context.Observer.OnMapDurable(Id, Node.Identity, map);
         if (_context.Defect == Defect.RemovedNotFenced && map.IsRemoved(Node.Identity.Self.Id))
             return;
-        _machine.PersistedMap = map;
+        if (_context.Defect != Defect.LossNotSaved || !map.Failovers.HasLost(_machine.Birth))
+            _machine.PersistedMap = map;
         ControlTurn((control, outbox) => control.OnMapPersisted(map, Now, outbox));
     }
 

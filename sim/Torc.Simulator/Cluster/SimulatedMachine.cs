@@ -68,6 +68,9 @@ internal sealed class SimulatedMachine
 
     public ClusterMap? PersistedMap { get; set; }
 
+    /// <summary>If set, the node joins through these addresses instead of the members of the newest map.</summary>
+    public IReadOnlyList<string>? Seeds { get; set; }
+
     public AcceptorState? SavedVote { get; set; }
 
     /// <summary>The running process; null while the machine is down or starting.</summary>
@@ -266,6 +269,8 @@ internal sealed class SimulatedMachine
     private ushort FindNodeId()
     {
         ushort fallback = _context.FormationOf(this).FirstNodes.Count > 0 ? (ushort)Id : NodeInfo.NoId;
+        if (PersistedMap?.Failovers.LostNodes.FirstOrDefault(node => node.Birth == _birth) is { } lost)
+            return lost.Id;
         foreach (RemovedNode removed in PersistedMap?.Removed ?? [])
         {
             if (removed.Birth == _birth)

@@ -365,6 +365,15 @@ public enum Defect
     /// <summary>Holds are never released, so they last until they expire.</summary>
     HoldsNotReleased,
 
+    /// <summary>The survivors of a failover form quorums without having merged their replicas.</summary>
+    MergeSkipped,
+
+    /// <summary>A node that was declared lost does not save that, so it serves again after a restart.</summary>
+    LossNotSaved,
+
+    /// <summary>The nodes of a lost data center join again with their old rows.</summary>
+    FailbackKeepsData,
+
     /// <summary>A sweep deletes the nodes of leased trees.</summary>
     SweepIgnoresLeases,
 

@@ -130,6 +130,9 @@ public sealed record RunSettings
     /// <summary>Changes of the cluster's members and settings that an operator asks for meanwhile.</summary>
     public ChangeOptions Changes { get; init; } = ChangeOptions.None;
 
+    /// <summary>A data center is declared lost, so nodes may refuse each other's links.</summary>
+    public bool HasFailover { get; init; }
+
     /// <summary>Shortest time of a write with sync, in microseconds; a read takes a third.</summary>
     public long DiskMicrosMin { get; init; } = 100;
 

@@ -1,6 +1,7 @@
 using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -11,7 +12,8 @@ namespace Torc.Commands.Cluster;
 internal static class ChangeArguments
 {
     public const string Syntax = "JOIN [address ...] | LEAVE node [node ...] | REMOVE node [node ...] | REPLACE node [address] | WEIGHT node weight | "
-        + "REBALANCE | COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level]";
+        + "REBALANCE | COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level] | "
+        + "FAILOVER dc [FORCE] | FAILBACK dc [FORGET]";
 
     /// <summary>Reads from the word at <paramref name="at"/> to the end. Null with the error in <paramref name="problem"/>.</summary>
     public static ChangeRequest? Read(CommandBuffer arguments, int at, ClusterView view, out string problem)
@@ -38,10 +40,33 @@ internal static class ChangeArguments
                 return Copies(arguments[at + 1].Text(), out problem);
             case "KEYSPACE" when count is 3 or 5 or 7:
                 return Keyspace(arguments, at + 1, view, out problem);
+            case "FAILBACK" when count == 1:
+                return Failback(arguments[at + 1].Text(), view);
+            case "FAILBACK" when count == 2 && IsWord(arguments, at + 2, "FORGET"):
+                return new ChangeRequest.ForgetLost(arguments[at + 1].Text());
             default:
                 return null;
         }
     }
+
+    /// <summary>Null unless the words from <paramref name="at"/> to the end are a valid failover.</summary>
+    public static OperatorRequest.FailOver? ReadFailover(CommandBuffer arguments, int at, TorcNode node)
+    {
+        bool isForced = arguments.Count == at + 3 && IsWord(arguments, at + 2, "FORCE");
+        if ((arguments.Count != at + 2 && !isForced) || !IsWord(arguments, at, "FAILOVER"))
+            return null;
+        string name = arguments[at + 1].Text();
+        return new OperatorRequest.FailOver(map => DataCentreOutage.PlanFailover(node, map, name, isForced));
+    }
+
+    private static ChangeRequest.Failback Failback(string dataCentre, ClusterView view)
+    {
+        IEnumerable<NodeInfo> waiting = view.Candidates.Where(node => node.DataCentre == dataCentre);
+        return new(dataCentre, [.. waiting.OrderBy(static node => node.PeerAddress, StringComparer.Ordinal)]);
+    }
+
+    private static bool IsWord(CommandBuffer arguments, int at, string word) =>
+        arguments[at].Text().Equals(word, StringComparison.OrdinalIgnoreCase);
 
     private static List<NodeInfo>? Candidates(CommandBuffer arguments, int at, ClusterView view, out string problem)
     {

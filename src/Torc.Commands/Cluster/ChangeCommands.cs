@@ -35,6 +35,8 @@ internal static class ChangeCommands
         "KEYSPACE <keyspace> [READ <level>] [WRITE <level>]", "    Change a database's default consistency levels.",
         "POLICY <keyspace> [lww | linearizable | siblings | active-active]",
         "    Show a database's conflict policy, or change it if the database is empty.",
+        "FAILOVER <dc> [FORCE]", "    Declare an unreachable data center lost, and continue without it.",
+        "FAILBACK <dc> [FORGET]", "    Add a lost data center again, or stop waiting for it.",
         "CANCEL", "    Stop the change that is in progress. Data that has already moved is not moved back.",
         "RECOVER-VOTERS <node> [<node> ...]",
         "    Continue without the named voters after a majority of the voters is permanently lost.",
@@ -76,6 +78,12 @@ internal static class ChangeCommands
                     Kind = CommandKind.Plan, MakePlan = static () => new PolicyPlan(), Check = PolicyPlan.Check, Level = ClusterLevel.Policies,
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 },
+                Make("failover", -3, OnChange, "dc [FORCE]",
+                    "Declares an unreachable data center lost, and continues without it. FORCE accepts that QUORUM "
+                        + "writes may be lost, and also removes all other nodes that are down."),
+                Make("failback", -3, OnChange, "dc [FORGET]",
+                    "Adds the waiting nodes of a lost data center, with its former number of replicas. FORGET stops "
+                        + "waiting for the data center instead."),
                 Make("cancel", 2, OnCancel, "", "Stops the change that is in progress. Data that has already moved is "
                     + "not moved back, and the rest stays in place."),
                 Make("recover-voters", -3, OnRecoverVoters, "node [node ...]",
@@ -112,7 +120,7 @@ internal static class ChangeCommands
 
     private static void OnChange(in SessionContext context)
     {
-        if (TryPlan(context, 1, out OperatorRequest.Change change, out PlacementPlan plan))
+        if (TryPlan(context, 1, out OperatorRequest change, out PlacementPlan plan))
             WritePlan(context, plan, Ask(context, change));
     }
 
@@ -154,19 +162,27 @@ internal static class ChangeCommands
     }
 
     private static bool TryPlan(
-        in SessionContext context, int at, out OperatorRequest.Change change, out PlacementPlan plan)
+        in SessionContext context, int at, out OperatorRequest change, out PlacementPlan plan)
     {
         change = null!;
         plan = null!;
         if (!TryMap(context, out ClusterMap map))
             return false;
-        if (ChangeArguments.Read(context.Arguments, at, context.View, out string problem) is not { } request)
+        if (ChangeArguments.ReadFailover(context.Arguments, at, context.Session.Node) is { } failover)
+        {
+            plan = failover.PlanFor(map);
+            change = failover;
+        }
+        else if (ChangeArguments.Read(context.Arguments, at, context.View, out string problem) is { } request)
+        {
+            plan = ScalingSteps.PlanOfOperator(map, request);
+            change = new OperatorRequest.Change(request) { Shown = (map, plan) };
+        }
+        else
         {
             context.Reply.Error(problem);
             return false;
         }
-        plan = ScalingSteps.PlanOfOperator(map, request);
-        change = new OperatorRequest.Change(request) { Shown = (map, plan) };
         if (plan.Refusal is null)
             return true;
         context.Reply.Error($"ERR {plan.Refusal}");
@@ -269,7 +285,8 @@ internal static class ChangeCommands
             planned += map.MoveOf(partition) is { Stage: MoveStage.Planned } ? 1 : 0;
             pending += map.MoveOf(partition) is { Stage: MoveStage.Pending } ? 1 : 0;
         }
-        reply.MapHeader(10, context.Request.Protocol);
+        bool hasFailovers = map.Failovers.Id != 0 && !isRemoved;
+        reply.MapHeader(hasFailovers ? 11 : 10, context.Request.Protocol);
         reply.Bulk("epoch"u8);
         reply.Integer((long)map.Epoch);
         reply.Bulk("self"u8);
@@ -307,6 +324,29 @@ internal static class ChangeCommands
             reply.Integer((long)(context.View.PeerOf(node.Id)?.MapEpoch ?? 0));
             reply.Bulk(node.Host);
             reply.Integer(node.RespPort);
+        }
+        if (hasFailovers)
+            WriteFailovers(reply, map);
+    }
+
+    /// <summary>The name and the state of each data center that was ever declared lost.</summary>
+    private static void WriteFailovers(ByteWriter reply, ClusterMap map)
+    {
+        string[] names = [.. map.Failovers.All.Select(static failover => failover.DataCentre).Distinct()];
+        reply.Bulk("failovers"u8);
+        reply.ArrayHeader(names.Length);
+        foreach (string name in names)
+        {
+            NodeInfo? member = map.Nodes.FirstOrDefault(node => node.DataCentre == name);
+            reply.ArrayHeader(2);
+            reply.Bulk(name);
+            reply.Bulk((map.Failovers.Find(name), member) switch
+            {
+                (null, null) => "forgotten",
+                (null, _) => "returned",
+                (_, null) => "lost",
+                _ => map.IsLost(member.Id) ? "merging" : "joined",
+            });
         }
     }
 }

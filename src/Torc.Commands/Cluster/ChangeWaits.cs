@@ -20,6 +20,9 @@ public static class ChangeWaits
             bool isUp = view.IsUp(node.Id);
             if (!isUp && TakesCopies(map, node.Id))
                 waits.Add($"Node {node.Id} must receive replicas but is down. Start it, or cancel the change.");
+            else if (!isUp && node.State != NodeState.Gone && map.IsFailingOver)
+                waits.Add($"Node {node.Id} is down, and may have the only surviving copy of some writes. Start it or, "
+                    + "if it is permanently lost, run torc failover again with --force.");
             else if (!isUp && node.State != NodeState.Gone)
                 waits.Add($"Node {node.Id} is down, and new replicas may be waiting for its data. Start it or, if it "
                     + "is permanently lost, cancel the change and remove the node.");

@@ -14,6 +14,8 @@ public static class ChangePlanner
 
     public static PlacementPlan Plan(ClusterMap map, ChangeRequest request)
     {
+        if (map.IsFailingOver)
+            return PlacementPlan.Refused("A failover is in progress. Wait for it to finish (torc progress).");
         if (map.IsChanging)
             return PlacementPlan.Refused("Another cluster change is in progress. Wait for it to finish, or cancel it.");
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -28,6 +30,9 @@ public static class ChangePlanner
             ChangeRequest.Rack rack => ChangeRack(draft, rack),
             ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
+            ChangeRequest.Failback back => (back.Nodes.Count > 0 ? Join(map, draft, back.Nodes) : null)
+                ?? FailbackRules.Restore(draft, back.DataCentre),
+            ChangeRequest.ForgetLost forget => FailbackRules.Forget(draft, forget.DataCentre),
             ChangeRequest.Rebalance when draft.Level >= ClusterLevel.Rebalancing => null,
             ChangeRequest.Rebalance => LevelRefusal(draft, ClusterLevel.Rebalancing, "Rebalancing"),
             _ => throw new InvariantException("Unknown kind of change request"),
@@ -44,7 +49,7 @@ public static class ChangePlanner
         return request switch
         {
             ChangeRequest.Rebalance => PlanRebalance(map, draft, present),
-            ChangeRequest.Keyspaces => Plan(map, draft, present, present),
+            ChangeRequest.Keyspaces or ChangeRequest.ForgetLost => Plan(map, draft, present, present),
             ChangeRequest.Replace replace => Plan(map, draft, present, Substituted(draft, present, replace.Old)),
             ChangeRequest.Join => Plan(map, draft, present, Balanced(draft, present, MoveScope.ToJoining)),
             ChangeRequest.Leave or ChangeRequest.Remove => Plan(map, draft, present, Balanced(draft, present, MoveScope.Displaced)),
@@ -122,6 +127,8 @@ public static class ChangePlanner
         if (copies.IsByDataCentre && draft.Level < ClusterLevel.CopiesByDataCentre)
             return LevelRefusal(draft, ClusterLevel.CopiesByDataCentre, "A replication factor per data center");
         draft.Copies = copies;
+        foreach (DataCentreReplicas listed in copies.ByDataCentre)
+            draft.Failovers = draft.Failovers.Close(listed.DataCentre); // the operator has failed back by hand
         return copies.FindUnknown(draft.Nodes);
     }
 

@@ -78,7 +78,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap Cancel(ClusterMap map)
     {
-        Check.That(map.IsChanging);
+        Check.That(map.IsChanging && !map.IsFailingOver);
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         for (int partition = 0; partition < draft.Moves.Length; partition++)
         {

@@ -168,6 +168,9 @@ public static class ClusterLevel
     /// <summary>From this level on a database can be active-active, and nodes can list their conflicts.</summary>
     public const byte ActiveActive = 9;
 
+    /// <summary>From this level on a map and a link's greeting can say that a data center was declared lost.</summary>
+    public const byte Failovers = 9;
+
     /// <summary>From this level on a large cluster opens links on demand, and its voters relay heartbeats.</summary>
     public const byte LinksOnDemand = 9;
 

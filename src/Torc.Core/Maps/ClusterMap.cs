@@ -52,6 +52,8 @@ public sealed class ClusterMap
         Users = draft.Users;
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
+        Failovers = draft.Failovers;
+        IsFailingOver = Nodes.Any(node => node.State == NodeState.Gone && Failovers.HasLost(node.Birth));
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
         IsChanging = _moves is not null || Nodes.Any(static node => node.State != NodeState.Normal);
@@ -115,6 +117,11 @@ public sealed class ClusterMap
 
     /// <summary>The policy and the state of the controller that scales the cluster, encoded likewise. Empty until an operator has told it anything.</summary>
     public ReadOnlyMemory<byte> Scaling { get; }
+
+    public FailoverHistory Failovers { get; }
+
+    /// <summary>The change in progress is a failover, so the map still lists the lost nodes, as gone.</summary>
+    public bool IsFailingOver { get; }
 
     /// <summary>Copies wanted of each key, in all or in each data centre.</summary>
     public ReplicationFactor Copies { get; }
@@ -239,6 +246,19 @@ public sealed class ClusterMap
 
     /// <summary>The node was a member once and may never take part again.</summary>
     public bool IsRemoved(ushort id) => Removed.Any(node => node.Id == id);
+
+    /// <summary>Whether the failover in progress removes the node.</summary>
+    public bool IsLost(ushort id) => IsFailingOver && NodeOf(id) is { State: NodeState.Gone };
+
+    /// <summary>
+    /// Whether the node's messages must be ignored. During a failover that includes unknown IDs, because the lost side
+    /// may have admitted nodes.
+    /// </summary>
+    public bool IsFenced(ushort id) =>
+        PlaceOf(id) >= 0 ? IsLost(id) : id <= NodeIdMax && (IsFailingOver || IsRemoved(id));
+
+    /// <summary>Whether the map lists the node with this data directory, and has not declared it lost.</summary>
+    public bool HasMember(ushort id, ulong birth) => NodeOf(id)?.Birth == birth && !IsLost(id);
 
     /// <summary>An id that no node ever had, or -1 when all were given.</summary>
     public int NextNodeId()

@@ -22,7 +22,7 @@ namespace Torc.Core.Maps;
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
 ///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
-///  then, users, indexes and scaling, up to the last that is not empty: length 4, bytes
+///  then, users, indexes, scaling and failovers, up to the last that is not empty: length 4, bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -65,7 +65,7 @@ internal static class ClusterMapCodec
             if (move is not null)
                 WriteSet(to, move.Replicas);
         }
-        ReadOnlyMemory<byte>[] blobs = [map.Users, map.Indexes, map.Scaling];
+        ReadOnlyMemory<byte>[] blobs = [map.Users, map.Indexes, map.Scaling, map.Failovers.Encode()];
         int written = Array.FindLastIndex(blobs, static blob => !blob.IsEmpty) + 1;
         if (!map.Places.AreOwn || written > 0)
             to.Write(map.Places.All);
@@ -168,7 +168,12 @@ internal static class ClusterMapCodec
         if (from.Complete)
             return !draft.Indexes.IsEmpty;
         draft.Scaling = from.ReadBlob().ToArray();
-        return !draft.Scaling.IsEmpty;
+        if (from.Complete)
+            return !draft.Scaling.IsEmpty;
+        if (!FailoverHistory.TryDecode(from.ReadBlob(), out FailoverHistory? failovers))
+            return false;
+        draft.Failovers = failovers;
+        return true;
     }
 
     private static void WriteByDataCentre(ByteWriter to, ReplicationFactor copies)
@@ -262,9 +267,9 @@ internal static class ClusterMapCodec
         return nodes;
     }
 
-    private static void WriteText(ByteWriter to, string text) => to.WriteBlob(Encoding.UTF8.GetBytes(text));
+    public static void WriteText(ByteWriter to, string text) => to.WriteBlob(Encoding.UTF8.GetBytes(text));
 
-    private static bool TryReadText(ref ByteReader from, [NotNullWhen(true)] out string? text)
+    public static bool TryReadText(ref ByteReader from, [NotNullWhen(true)] out string? text)
     {
         ReadOnlySpan<byte> bytes = from.ReadBlob();
         bool isText = !from.Failed && bytes.Length <= ClusterMapRules.TextBytesMax && Utf8.IsValid(bytes);

@@ -29,6 +29,8 @@ internal sealed class ClusterMapDraft
 
     public ReadOnlyMemory<byte> Scaling { get; set; }
 
+    public FailoverHistory Failovers { get; set; } = FailoverHistory.None;
+
     /// <summary>Per partition its node ids.</summary>
     public required ushort[][] Replicas { get; init; }
 
@@ -54,6 +56,7 @@ internal sealed class ClusterMapDraft
             Users = map.Users,
             Indexes = map.Indexes,
             Scaling = map.Scaling,
+            Failovers = map.Failovers,
             Replicas = new ushort[map.PartitionCount][],
             Moves = new ReplicaMove?[map.PartitionCount],
             PartitionEpochs = new ulong[map.PartitionCount],

@@ -22,6 +22,8 @@ internal static class ClusterMapRules
             return "the indexes exceed the size limit of the cluster level";
         if (map.Scaling.Length > (map.Level < ClusterLevel.Scaling ? 0 : ClusterMap.ScalingBytesMax))
             return "the autoscaler state exceeds the size limit of the cluster level";
+        if (map.Failovers.Id != 0 && map.Level < ClusterLevel.Failovers)
+            return "the cluster level does not support failovers";
         ulong fenceEpochMax = map.Level < ClusterLevel.KeyspaceFences ? 0 : map.Epoch;
         if (Array.Exists(map.Keyspaces, keyspace => keyspace.FenceEpoch > fenceEpochMax))
             return "a fence has a future epoch, or the cluster level does not support fences";

@@ -44,9 +44,14 @@ public static class AddressCorrection
     /// <summary>
     /// This node in a map; null when it is no member there. One that has no id yet is found by its birth, or by its address when the node that was there lost its data.
     /// </summary>
-    public static NodeInfo? Find(ClusterMap map, NodeInfo self) => self.Id != NodeInfo.NoId
-        ? map.NodeOf(self.Id)
-        : map.Nodes.FirstOrDefault(node => node.Birth == self.Birth) ?? map.Nodes.FirstOrDefault(node => node.PeerAddress == self.PeerAddress);
+    public static NodeInfo? Find(ClusterMap map, NodeInfo self)
+    {
+        NodeInfo? listed = self.Id != NodeInfo.NoId
+            ? map.NodeOf(self.Id)
+            : map.Nodes.FirstOrDefault(node => node.Birth == self.Birth)
+                ?? map.Nodes.FirstOrDefault(node => node.PeerAddress == self.PeerAddress);
+        return listed is null || map.IsLost(listed.Id) || map.Failovers.HasLost(self.Birth) ? null : listed;
+    }
 
     /// <summary>
     /// Whether another data directory has had this node's place since the present map, as when a disk is replaced and then put back. That one alone may have what the cluster acknowledged meanwhile.

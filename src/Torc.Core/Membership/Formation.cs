@@ -29,6 +29,9 @@ public enum FormationOutcome
     /// <summary>The first node of this id was removed from the peer's cluster, and this one took its place with an empty data directory: <see cref="Formation.Problem"/> says what to do.</summary>
     WasRemoved,
 
+    /// <summary>The same in a cluster that has failed over. The node gives up its ID, and asks to join.</summary>
+    MustJoin,
+
     /// <summary>The peer claims this node's id, or one that no first node has.</summary>
     UnknownNode,
 
@@ -151,6 +154,8 @@ public sealed class Formation
     private FormationOutcome Adopt(ClusterMap map)
     {
         bool hasId = _self.Id != NodeInfo.NoId;
+        if (map.Failovers.Id != 0 && map.IsFenced(_self.Id))
+            return FormationOutcome.MustJoin;
         if (AddressCorrection.Find(map, _self) is not { } listed || (listed.Birth != _self.Birth && listed.PeerAddress != _self.PeerAddress))
             return !hasId ? FormationOutcome.NotAMember : map.IsRemoved(_self.Id) ? Refuse() : FormationOutcome.ForeignCluster;
         if (_settings.FindPartitionProblem(map) is { } problem)

@@ -65,7 +65,8 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     {
         ScalingState state = ScalingState.Of(sight.Map);
         Watch(sight, state);
-        _monitor = state.Task == ScalingTask.Rebalancing && sight.Map.IsChanging ? _monitor ?? new() : null;
+        bool canCancel = sight.Map is { IsChanging: true, IsFailingOver: false };
+        _monitor = state.Task == ScalingTask.Rebalancing && canCancel ? _monitor ?? new() : null;
         string? reasonToCancel = _monitor?.Observe(sight, state.Policy);
         Reason = "";
         if (state.Controller != self)
@@ -152,6 +153,8 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             return ", but autoscaling is paused";
         if (policy.Mode == ScalingMode.Suggest)
             return "";
+        if (sight.Map.Failovers.AwaitingFailback.FirstOrDefault() is { } failover)
+            return $", but autoscaling only makes suggestions until the failback of data center {failover.DataCentre}";
         if (sight.Map.DataCentreCount > 1)
             return ", but autoscaling only makes suggestions in a cluster with several data centers";
         if (sight.Now.MonotonicMicros - _operatedMicros < policy.CoolDownMicros)

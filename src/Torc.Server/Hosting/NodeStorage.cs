@@ -124,6 +124,8 @@ internal sealed class NodeStorage : IDisposable
             return settings.PlaceAmongFirstNodes is >= 0 and int place ? (ushort)place : NodeInfo.NoId;
         if (map.Nodes.FirstOrDefault(node => node.Birth == birth) is { } listed)
             return listed.Id;
+        if (map.Failovers.LostNodes.FirstOrDefault(node => node.Birth == birth) is { } lost)
+            return lost.Id;
         foreach (RemovedNode removed in map.Removed)
         {
             if (removed.Birth == birth)

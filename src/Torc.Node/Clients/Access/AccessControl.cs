@@ -74,7 +74,7 @@ public sealed class AccessControl(TorcNode node)
         get
         {
             Known? known = Volatile.Read(ref _known);
-            ClusterMap? map = node.View.Map;
+            ClusterMap? map = node.View.Map ?? node.Identity.Map; // a fenced node keeps its users after a restart
             IReadOnlyList<byte[]> passwords = node.Host.Passwords;
             if (known is not null && known.Map == map && known.Passwords == passwords)
                 return known.Users;

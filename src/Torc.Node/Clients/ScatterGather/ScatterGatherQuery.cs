@@ -191,7 +191,9 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
 
     private string UnavailableError(int required) =>
         $"UNAVAILABLE the query needs {required} {(required == 1 ? "replica" : "replicas")} of every partition and "
-        + "fewer can answer; wait for nodes to come back"
+        + "fewer can answer; "
+        + ((required > 1 && !Levels.IsLocal(_level) ? Session.View.OutageAdvice : null)
+            ?? "wait for nodes to come back")
         + (required > 1 && terms.Level is null ? ", or read at a lower level (TORC.CONSISTENCY)" : "");
 
     private void Take(TaskLayout layout)

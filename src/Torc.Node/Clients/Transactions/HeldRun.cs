@@ -516,9 +516,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
                 transaction.ReportFailure(Encoding.ASCII.GetBytes(error));
                 break;
             case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax && !commit.FollowsMove:
-                transaction.ReportFailure(
-                    "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; wait for nodes to "u8
-                    + "come back (torc status lists them)"u8);
+                transaction.ReportFailure(Encoding.UTF8.GetBytes(
+                    "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; "
+                    + (Session.View.OutageAdvice ?? "wait for nodes to come back (torc status lists them)")));
                 break;
             default:
                 _slowAttempts += commit.Result.Outcome == BatchOutcome.TooSlow ? 1 : 0;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Placement;
 using Torc.Core.Scaling;
 
 namespace Torc.Node.Cluster.Control;
@@ -36,6 +37,7 @@ public sealed class ChangeCoordinator
     private readonly Queue<ClusterRequest> _waiting = new();
     private readonly AbandonedFences _fences = new();
     private ClusterRequest? _proposed;
+    private ClusterRequest? _savedRequest; // counts as decided once its map is durable on this node
     private int _lost;
     private long? _stuckSinceMicros;
     private long? _savingSinceMicros;
@@ -72,10 +74,13 @@ public sealed class ChangeCoordinator
         Report(request, ClusterRequestState.Deciding, "being decided");
         if (map is null || obstacle.Length > 0)
             Report(request, ClusterRequestState.Refused, obstacle.Length > 0 ? obstacle : MembershipErrors.NoCluster);
-        else if (request.Operation is OperatorRequest.RecoverVoters && isTakingOver)
+        else if (request.Operation is OperatorRequest.RecoverVoters or OperatorRequest.FailOver && isTakingOver)
             Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap); // It is judged by the map in use, and takes its place at once.
         else if (request.Operation is OperatorRequest.RecoverVoters recovery)
             return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
+        else if (request.Operation is OperatorRequest.FailOver failover
+            && failover.PlanFor(map).First is { } first && first.Epoch > map.Epoch + 1)
+            return RefuseIfUnauthorized(request, map) ? null : DecideWithoutVoters(request, first);
         else if (_waiting.Count < RequestsMax)
             _waiting.Enqueue(request);
         else
@@ -97,6 +102,9 @@ public sealed class ChangeCoordinator
                 RefuseWaiting(MembershipErrors.SavingMap);
             return;
         }
+        if (_savedRequest is not null)
+            Report(_savedRequest, ClusterRequestState.Decided, "decided on the operator's authority");
+        _savedRequest = null;
         bool isStuck = map.Voters.Contains(_self) && ChangeDriver.IsStuck(map, _reports);
         _stuckSinceMicros = isStuck ? _stuckSinceMicros ?? now.MonotonicMicros : null;
         bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PostponeAfterMs * Instant.MicrosPerMs;
@@ -120,6 +128,8 @@ public sealed class ChangeCoordinator
     /// <param name="why">In words for the operator.</param>
     public void End(string why)
     {
+        if (_savedRequest is not null)
+            End(_savedRequest, isDecided: false, why);
         if (_proposed is not null)
             End(_proposed, _register.Proposal == ProposalState.Won, why);
         while (_waiting.TryDequeue(out ClusterRequest? request))
@@ -164,6 +174,9 @@ public sealed class ChangeCoordinator
                     Submit(request, plan.First!, now);
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
+                break;
+            case OperatorRequest.FailOver failover:
+                ProposeFailover(request, failover.PlanFor(map), map, now);
                 break;
             case OperatorRequest.SetPolicy or OperatorRequest.FenceKeyspace when map.IsChanging:
                 Report(request, ClusterRequestState.Refused,
@@ -211,6 +224,10 @@ public sealed class ChangeCoordinator
             case OperatorRequest.ChangeScaling change:
                 Submit(request, ScalingSteps.SetPolicy(map, change.After(ScalingState.Of(map).Policy), change.Note), now);
                 break;
+            case OperatorRequest.Cancel when map.IsFailingOver:
+                Report(request, ClusterRequestState.Refused,
+                    "A failover cannot be canceled. When it has finished, use torc failback.");
+                break;
             case OperatorRequest.Cancel when map.IsChanging:
                 Submit(request, ScalingSteps.Cancel(map, now.WallMs), now);
                 break;
@@ -218,6 +235,20 @@ public sealed class ChangeCoordinator
                 Report(request, ClusterRequestState.Refused, "No cluster change is in progress.");
                 break;
         }
+    }
+
+    private void ProposeFailover(ClusterRequest request, PlacementPlan plan, ClusterMap map, Instant now)
+    {
+        if (plan.First?.Epoch == map.Epoch + 1)
+            Submit(request, plan.First, now);
+        else
+            Report(request, ClusterRequestState.Refused, plan.Refusal ?? "The voters have just changed. Try again.");
+    }
+
+    private ClusterMap DecideWithoutVoters(ClusterRequest request, ClusterMap next)
+    {
+        _savedRequest = request;
+        return next;
     }
 
     private static bool IsFenced(ClusterMap map, byte keyspace) => map.Keyspaces[keyspace].FenceEpoch != 0;

@@ -32,6 +32,10 @@ public abstract record OperatorRequest
             Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOfOperator(map, Request);
     }
 
+    /// <summary>Declares a data center lost, which replaces any change in progress.</summary>
+    /// <param name="PlanFor">Calls <see cref="DataCentreOutage.PlanFailover"/>.</param>
+    public sealed record FailOver(Func<ClusterMap, PlacementPlan> PlanFor) : OperatorRequest;
+
     /// <summary>End the change under way early.</summary>
     public sealed record Cancel : OperatorRequest;
 

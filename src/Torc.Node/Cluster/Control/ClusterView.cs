@@ -134,7 +134,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     };
 
     /// <summary>The node was a member, and nothing that it says counts any more.</summary>
-    public bool IsFenced(ushort node) => Map is { } map && map.PlaceOf(node) < 0 && map.IsRemoved(node);
+    public bool IsFenced(ushort node) => Map is { } map && map.IsFenced(node);
+
+    /// <summary>The end of an UNAVAILABLE error while a data center's absence prevents majorities, or null.</summary>
+    internal string? OutageAdvice => (field ??= DataCentreOutage.Advice(this)).Length > 0 ? field : null;
 
     /// <summary>What is known of a member; null for an id that no member has.</summary>
     public PeerState? PeerOf(ushort node) => Map?.PlaceOf(node) is >= 0 and int place ? Peers[place] : null;

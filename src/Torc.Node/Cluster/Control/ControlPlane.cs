@@ -70,8 +70,11 @@ public sealed class ControlPlane
         SettingsDigest = settings.Digest();
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
         _joiner = new Joiner(settings);
-        bool isRemoved = persisted is not null && persisted.NodeOf(self.Id) is null;
-        _membership = isRemoved ? MembershipState.Removed : persisted is not null ? MembershipState.Member : self.Id == NodeInfo.NoId ? MembershipState.Joining : MembershipState.Forming;
+        bool isRemoved = persisted is not null
+            && (persisted.NodeOf(self.Id) is null || persisted.Failovers.HasLost(self.Birth));
+        _membership = isRemoved ? FormerStateIn(persisted!, self)
+            : persisted is not null ? MembershipState.Member
+            : self.Id == NodeInfo.NoId ? MembershipState.Joining : MembershipState.Forming;
         Initialize(self, persisted);
         _mapInUse = isRemoved ? null : persisted;
         Publish(default);
@@ -85,6 +88,8 @@ public sealed class ControlPlane
     public PauseRecovery PauseRecovery { get; } = new();
 
     public SelfHealing Healing { get; }
+
+    public SplitWatch Split { get; } = new();
 
     internal StallDetector Stalls { get; }
 
@@ -129,9 +134,15 @@ public sealed class ControlPlane
     public void Start(Instant now, Outbox outbox)
     {
         if (_mapInUse is { } persisted)
+        {
             Use(persisted, now, outbox);
-        if (_membership == MembershipState.Removed)
-            outbox.Events.Add(new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: MembershipErrors.Removed));
+            PauseRecovery.OnStarted(persisted, now);
+        }
+        if (_membership >= MembershipState.Removed)
+        {
+            string why = MembershipErrors.OfFormer(_membership);
+            outbox.Events.Add(new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: why));
+        }
         On(_formation.Begin(), outbox);
         Refresh(now, outbox);
     }
@@ -158,6 +169,8 @@ public sealed class ControlPlane
         outbox.Events.Add(_mapInUse is null
             ? new NodeEvent(NodeEventKind.Formed, Detail: $"cluster {map.ClusterId:x16} of {map.Nodes.Count} nodes")
             : new NodeEvent(NodeEventKind.MapAdvanced, Detail: $"epoch {map.Epoch}, {map.Nodes.Count} nodes{(map.Level == _mapInUse.Level ? "" : $", level {map.Level}")}"));
+        if (_mapInUse is not null && _mapInUse.Failovers.Id != map.Failovers.Id)
+            outbox.Events.Add(new NodeEvent(NodeEventKind.FailedOver, Detail: map.Failovers.All[^1].DataCentre));
         if (map != _formation.Map)
             _formation.Advance(map);
         _membership = MembershipState.Member;
@@ -256,6 +269,7 @@ public sealed class ControlPlane
         if (GuestLinks.IsGuest(node))
         {
             Admissions.Gone(node);
+            Split.OnLinkDown(node);
             Refresh(now, outbox);
             return;
         }
@@ -296,6 +310,7 @@ public sealed class ControlPlane
         }
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
+        Split.Tick(now);
         if (_mesh.IsEnabled)
             _mesh.Tick(View, _health, now, outbox);
         else
@@ -426,7 +441,13 @@ public sealed class ControlPlane
     /// </summary>
     private void Offer(ClusterMap map, ushort from, Outbox outbox)
     {
+        if (_mapInUse?.NodeOf(from) is { } sender && TryBecomeLost(map, sender, from, outbox))
+            return;
         if (_mapInUse is not { } current || _mapBeingSaved is not null || map.ClusterId != current.ClusterId || map.Epoch <= current.Epoch)
+            return;
+        if (!map.Failovers.Includes(current.Failovers))
+            return; // it comes from a side that was declared lost, whatever its epoch
+        if (map.Failovers.Id != current.Failovers.Id && !map.HasMember(_self.Id, _self.Birth))
             return;
         if (_membership != MembershipState.Member || map.PartitionCount != current.PartitionCount)
             return;
@@ -435,6 +456,29 @@ public sealed class ControlPlane
                 Detail: "this node has run with a different data directory since this one was last used"));
         _mapBeingSaved = map;
         outbox.MapToPersist = map;
+    }
+
+    /// <summary>Returns true if the map declares this node lost. The node is fenced once it has saved that.</summary>
+    private bool TryBecomeLost(ClusterMap map, NodeInfo sender, ushort link, Outbox outbox)
+    {
+        if (_membership != MembershipState.Member || !FailoverFence.DeclaresLost(_mapInUse!, map, _self, sender))
+            return false;
+        if (_mapBeingSaved is null)
+            outbox.MapToPersist = _mapBeingSaved = FailoverFence.MapToSave(map, _self);
+        else if (!_mapBeingSaved.Failovers.HasLost(_self.Birth))
+            outbox.LinksToClose.Add(link); // a survivor sends its map only when a link opens
+        return true;
+    }
+
+    /// <summary>A guest that has a map may be on the other side of a failover.</summary>
+    private void OnGuestGreeting(ushort from, in PeerMessage message, Instant now, Outbox outbox)
+    {
+        if (_mapInUse is null || !Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Map is null)
+            return;
+        if (FailoverFence.IsSplit(_mapInUse, greeting.Map, _self.Id, greeting.Sender.Id))
+            Split.OnHeard(from, greeting.Sender.DataCentre, now, outbox);
+        else
+            TryBecomeLost(greeting.Map, greeting.Sender, from, outbox);
     }
 
     private void Use(ClusterMap map, Instant now, Outbox outbox)
@@ -477,7 +521,7 @@ public sealed class ControlPlane
     }
 
     /// <summary>The id that a map gives this node becomes its own; its links know it by none and are opened anew.</summary>
-    private void TakeId(ushort id, ClusterMap map, Outbox outbox)
+    private void TakeId(ushort id, ClusterMap? map, Outbox outbox)
     {
         _node.AdoptId(_self with { Id = id });
         Initialize(_self with { Id = id }, map);
@@ -485,13 +529,21 @@ public sealed class ControlPlane
         _made = FormationOutcome.Waiting;
     }
 
+    private static MembershipState FormerStateIn(ClusterMap map, NodeInfo self) =>
+        map.Failovers.HasLost(self.Birth) ? MembershipState.Lost : MembershipState.Removed;
+
     private void BecomeRemoved(ClusterMap map, Outbox outbox)
     {
-        _membership = MembershipState.Removed;
-        _changes.End(MembershipErrors.Removed);
-        MapMessages.WriteToMembers(_linked, map, outbox); // this node may be the only one that knows yet
+        _membership = FormerStateIn(map, _self);
+        string why = MembershipErrors.OfFormer(_membership);
+        _changes.End(why);
+        // This node may be the only one that knows yet. The map that a lost node saves is not meant for survivors.
+        bool isLost = _membership == MembershipState.Lost;
+        foreach (ushort peer in _linked.Where(peer => isLost ? map.IsFenced(peer) : map.PlaceOf(peer) >= 0))
+            MapMessages.WriteMap(outbox.Immediate(peer), map);
         outbox.LinksToClose.AddRange(_linked);
-        outbox.Events.Add(new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: $"by the map of epoch {map.Epoch}: {MembershipErrors.Removed}"));
+        outbox.Events.Add(
+            new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: $"by the map of epoch {map.Epoch}: {why}"));
     }
 
     /// <summary>What this node says regularly over a link: that it lives, or that it wants to be let in. To guests it says nothing by itself.</summary>
@@ -512,6 +564,10 @@ public sealed class ControlPlane
                 _joiner.OnAnswer(from, message, outbox);
             else if (message.Kind == PeerMessageKind.Greeting && _mapBeingSaved is null && _joiner.OnGreeting(from, message, outbox) is { } greeting)
                 On(_formation.Hear(greeting), outbox, from);
+        }
+        else if (message.Kind == PeerMessageKind.Greeting)
+        {
+            OnGuestGreeting(from, message, now, outbox);
         }
         else if (_mapInUse is { } map && message.Kind == PeerMessageKind.JoinRequest && JoinRequest.TryRead(message.Body, out JoinRequest? request))
         {
@@ -539,6 +595,10 @@ public sealed class ControlPlane
                 foreach (string warning in _formation.Warnings)
                     outbox.Events.Add(new NodeEvent(NodeEventKind.PlacementWarning, Detail: warning));
                 break;
+            case FormationOutcome.MustJoin:
+                _membership = MembershipState.Joining;
+                TakeId(NodeInfo.NoId, map: null, outbox);
+                break;
             case FormationOutcome.Impossible:
                 outbox.Events.Add(new NodeEvent(NodeEventKind.PlacementWarning,
                     Detail: $"cannot form the cluster: {_formation.Problem}"));
@@ -557,7 +617,7 @@ public sealed class ControlPlane
         if (_membership == MembershipState.Joining || (_formation.Map is not null && _mapInUse is null))
             return;
         ByteWriter body = outbox.Immediate(node).Begin(PeerMessageKind.Greeting, PeerFrame.ControlPartition);
-        bool omitsMap = _mesh.IsEnabled && !needsMap && _mapInUse!.PlaceOf(node) >= 0;
+        bool omitsMap = _mesh.IsEnabled && !needsMap && _mapInUse!.PlaceOf(node) >= 0 && !_mapInUse.IsLost(node);
         (omitsMap ? _formation.GreetWithoutMap() : _formation.Greet()).Encode(body);
         outbox.Immediate(node).ShrinkAfterUse();
         outbox.Immediate(node).End();
@@ -584,6 +644,7 @@ public sealed class ControlPlane
         if (_membership == MembershipState.Forming)
             _targets.OnForming(_formation, now);
         ImmutableArray<ushort>? needed = _mesh.IsEnabled ? _mesh.Links.ToDial : null;
+        _targets.OnCandidates(Admissions.Candidates);
         _targets.Update(_membership, _self, _mapInUse ?? _joiner.SeenMap, _linked, needed, now);
         if (Policy is null || Policy.Self != _self || Policy.Membership != _membership || Policy.Map != _mapInUse || Policy.Logs != _heartbeats.Positions.Reported || Policy.Runs != _heartbeats.Positions.Runs)
             Policy = new LinkPolicy(_self, _membership, _mapInUse, _settings.FirstNodes.Count) { LevelMax = _settings.LevelMax, Logs = _heartbeats.Positions.Reported, Runs = _heartbeats.Positions.Runs };

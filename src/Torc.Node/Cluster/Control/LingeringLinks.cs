@@ -13,7 +13,7 @@ internal sealed class LingeringLinks
     {
         foreach (ushort node in linked)
         {
-            if (map.PlaceOf(node) < 0 && map.IsRemoved(node))
+            if (map.IsFenced(node))
                 _dueMicros.TryAdd(node, now.MonotonicMicros + LingerMs * Instant.MicrosPerMs);
         }
     }

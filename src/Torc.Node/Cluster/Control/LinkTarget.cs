@@ -15,7 +15,7 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// Decides which nodes this node dials. The host opens the connections, and runs a <see cref="LinkHandshake"/> on each.
 /// </summary>
 /// <remarks>
-/// Of two members or first nodes, the one with the lower ID dials, so that each pair has one link. There are four
+/// Of two members or first nodes, the one with the lower ID dials, so that each pair has one link. There are five
 /// exceptions:
 /// <list type="bullet">
 /// <item>A node that has had no link at all for a while dials every node that it knows, because the map may have
@@ -25,6 +25,7 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// <item>A joining node dials its seeds and then the members that they name, so that an operator can ask any of them to
 /// admit it.</item>
 /// <item>A member whose address differs from the map dials all the others (see <see cref="AddressCorrection"/>).</item>
+/// <item>The voters dial the nodes that a failover has fenced, so that those stop serving as soon as possible.</item>
 /// </list>
 /// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead, and only node 0 dials during formation.
 /// </remarks>
@@ -44,6 +45,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     private long? _allKnownSinceMicros;
     private bool _isPartial; // this node does not need links to all others
     private ImmutableArray<ushort> _missing = [];
+    private ImmutableArray<JoinCandidate> _candidates = [];
     private bool _isSettled; // the map says where all are
 
     /// <summary>Replaced, never changed: readable from anywhere.</summary>
@@ -54,6 +56,13 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         _allKnownSinceMicros = formation.KnowsAllNodes ? _allKnownSinceMicros ?? now.MonotonicMicros : null;
         bool isOverdue = now.MonotonicMicros - _allKnownSinceMicros > CoordinationMicrosMax;
         _isPartial = formation.IsCoordinated && !isOverdue;
+    }
+
+    public void OnCandidates(ImmutableArray<JoinCandidate> candidates)
+    {
+        if (candidates != _candidates)
+            _made = null;
+        _candidates = candidates;
     }
 
     /// <summary>Takes the members to dial in <paramref name="needed"/>, which is null in a full mesh.</summary>
@@ -73,6 +82,8 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         _made = (standing, self.Id, map, isAlone, _isPartial);
         _missing = missing;
         ImmutableArray<LinkTarget> targets = [.. Choose(standing, self, map, linked, isAlone)];
+        if (standing == MembershipState.Member && map!.Voters.Contains(self.Id))
+            targets = targets.AddRange(LostNodes(self, map));
         if (!targets.SequenceEqual(Present))
             Present = targets;
     }
@@ -95,13 +106,21 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
 
     private IEnumerable<LinkTarget> Choose(MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked, bool isAlone) => standing switch
     {
-        MembershipState.Removed or MembershipState.Replaced => [],
+        >= MembershipState.Removed => [],
         MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
         MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
             .Where(node => DialsFirstNode(self.Id, node, isAlone))
             .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
         _ => OthersOf(self, map!, isAlone).Concat(_isSettled ? isAlone ? Seeds(self, map) : [] : Unlinked(self, map!, linked, isAlone)),
     };
+
+    /// <summary>Leaves out the addresses at which a new node runs, because dialing would disturb its link.</summary>
+    private IEnumerable<LinkTarget> LostNodes(NodeInfo self, ClusterMap map) =>
+        from lost in map.Failovers.LostNodes.Distinct()
+        where lost.PeerAddress.Length > 0 && !AddressCorrection.HasMoved(map, self)
+        where !_candidates.Any(candidate => candidate.Node.PeerAddress == lost.PeerAddress)
+        where !map.Nodes.Any(member => member.PeerAddress == lost.PeerAddress && !map.IsLost(member.Id))
+        select new LinkTarget(lost.Id, lost.PeerAddress);
 
     private bool DialsFirstNode(ushort self, int node, bool isAlone) => _isPartial && self != Formation.Coordinator
         ? isAlone && node < Math.Min((int)self, ClusterMap.VotersMax)
@@ -116,6 +135,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
             ? _missing.Select(id => map.NodeOf(id)!)
             : map.Nodes.Where(node => node.Id > self.Id || dialsAll || _missing.Contains(node.Id));
         return wanted
+            .Where(node => !map.IsLost(node.Id))
             .Where(node => node.PeerAddress.Length > 0 && node.PeerAddress != self.PeerAddress && node.Id != self.Id)
             .Select(static node => new LinkTarget(node.Id, node.PeerAddress));
     }

@@ -26,6 +26,15 @@ internal static class MembershipErrors
         "another process runs with a copy of this node's data directory and has taken its place; stop one of them. "
         + "Each node needs its own directory: to add a node, start it with --seeds and an empty --data directory";
 
+    public const string Lost =
+        "this node was declared lost in a failover, so its data is out of date; connect to the surviving data center. "
+        + "To add the node again, restart it with an empty --data directory, then run torc failback on a survivor";
+
     /// <summary>Why a node that was a member is none any more.</summary>
-    public static string OfFormer(MembershipState standing) => standing == MembershipState.Replaced ? Replaced : Removed;
+    public static string OfFormer(MembershipState standing) => standing switch
+    {
+        MembershipState.Replaced => Replaced,
+        MembershipState.Lost => Lost,
+        _ => Removed,
+    };
 }

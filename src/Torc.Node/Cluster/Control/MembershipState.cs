@@ -18,4 +18,7 @@ public enum MembershipState : byte
 
     /// <summary>Another process runs with a copy of its data directory, and the others go by that one. It stays so until this process ends.</summary>
     Replaced,
+
+    /// <summary>A failover has removed it.</summary>
+    Lost,
 }

@@ -5,6 +5,9 @@
 // heartbeat that was sent after the pause, and this node uses the newest map that any answer named. Older messages do
 // not count, because they waited in sockets too.
 //
+// The node's data center may also have been declared lost, which only the other data centers know. So one answer must
+// come from there, and a member of such a cluster waits in the same way after it starts.
+//
 // Clients may be read before the first tick notices the pause. The permission to serve them is therefore a lease that
 // each tick renews, not a flag that a tick clears.
 
@@ -24,6 +27,7 @@ public sealed class PauseRecovery
     private readonly HashSet<ushort> _answered = [];
     private long _lastTickMicros;
     private long _resumedMicros;
+    private long _waitsSinceMicros;
     private long _leaseEndMicros = long.MaxValue;
     private ulong _newestEpoch;
     private bool _isCatchingUp;
@@ -34,6 +38,12 @@ public sealed class PauseRecovery
     /// <summary>False from the start of a pause until the node has caught up with the cluster map.</summary>
     public bool MayServe(long nowMicros) => nowMicros <= Volatile.Read(ref _leaseEndMicros);
 
+    internal void OnStarted(ClusterMap map, Instant now)
+    {
+        if (CanFailOver(map))
+            BeginWaiting(now);
+    }
+
     /// <summary>Returns true if this tick ends a pause. The caller then sends a heartbeat to every peer.</summary>
     internal bool Tick(Instant now, ClusterView view, NodeOptions options)
     {
@@ -42,13 +52,11 @@ public sealed class PauseRecovery
         _lastTickMicros = now.MonotonicMicros;
         if (wasPaused)
         {
-            _isCatchingUp = true;
-            _answered.Clear();
-            _newestEpoch = 0;
+            BeginWaiting(now);
             Volatile.Write(ref _resumedMicros, now.MonotonicMicros);
         }
         _isCatchingUp = _isCatchingUp && !HasNewestMap(view)
-            && now.MonotonicMicros - _resumedMicros < WaitMsMax * Instant.MicrosPerMs;
+            && now.MonotonicMicros - _waitsSinceMicros < WaitMsMax * Instant.MicrosPerMs;
         Volatile.Write(ref _leaseEndMicros, _isCatchingUp ? long.MinValue : now.MonotonicMicros + pauseMicros);
         return wasPaused;
     }
@@ -56,16 +64,30 @@ public sealed class PauseRecovery
     /// <summary>A peer answered a heartbeat that this node sent at the given time.</summary>
     internal void OnEcho(ushort from, long sentMicros, ulong mapEpoch)
     {
-        if (!_isCatchingUp || sentMicros < _resumedMicros || mapEpoch == 0)
+        if (!_isCatchingUp || sentMicros < _waitsSinceMicros || mapEpoch == 0)
             return;
         _answered.Add(from);
         _newestEpoch = Math.Max(_newestEpoch, mapEpoch);
+    }
+
+    private static bool CanFailOver(ClusterMap map) => map.DataCentreCount > 1 && map.Level >= ClusterLevel.Failovers;
+
+    private void BeginWaiting(Instant now)
+    {
+        _isCatchingUp = true;
+        _answered.Clear();
+        _newestEpoch = 0;
+        _waitsSinceMicros = now.MonotonicMicros;
+        Volatile.Write(ref _leaseEndMicros, long.MinValue);
     }
 
     private bool HasNewestMap(ClusterView view)
     {
         if (view is not { Membership: MembershipState.Member, Map: ClusterMap map })
             return true;
+        int here = map.DataCentreOf(view.Self);
+        if (CanFailOver(map) && !_answered.Any(node => map.PlaceOf(node) >= 0 && map.DataCentreOf(node) != here))
+            return false;
         int answers = map.Voters.Count(voter => voter == view.Self || _answered.Contains(voter));
         return answers > map.Voters.Count / 2 && map.Epoch >= _newestEpoch;
     }

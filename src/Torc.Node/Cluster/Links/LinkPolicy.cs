@@ -33,6 +33,7 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
         {
             ClusterId = Map?.ClusterId ?? 0,
             Birth = Self.Birth,
+            FailoverId = Map?.Failovers.Id ?? 0,
             NewestLevel = Math.Max(LevelMax, Map?.Level ?? 0),
             LevelOfCluster = Map?.Level ?? 0,
         };
@@ -42,6 +43,8 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
     {
         if (Membership == MembershipState.Removed)
             return "this node was removed from its cluster";
+        if (Membership == MembershipState.Lost)
+            return "this node was declared lost in a failover";
         if (Membership == MembershipState.Replaced)
             return "another process with a copy of this node's data directory has taken its place";
         if (own.ClusterId != 0 && peer.ClusterId != 0 && own.ClusterId != peer.ClusterId)
@@ -88,8 +91,17 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
     }
 
     /// <summary>The peer is no member and is told maps only: it has no id yet, or was removed.</summary>
-    public bool IsGuest(PeerGreeting peer) => peer.Node == NodeInfo.NoId || IsFenced(peer.Node, peer.Birth);
+    public bool IsGuest(PeerGreeting peer) =>
+        peer.Node == NodeInfo.NoId || IsFenced(peer.Node, peer.Birth) || IsOfOtherSide(peer);
 
     /// <summary>Ids and births of removed nodes are fenced for ever.</summary>
-    public bool IsFenced(ushort node, ulong birth) => Map is { } map && map.Removed.Any(removed => removed.Id == node || removed.Birth == birth);
+    public bool IsFenced(ushort node, ulong birth) => Map is { } map
+        && (map.IsLost(node) || map.Removed.Any(removed => removed.Id == node || removed.Birth == birth));
+
+    /// <summary>
+    /// Both sides of a failover can admit nodes, even under the same ID. Such a peer must not be taken for a member
+    /// that has lost its disk.
+    /// </summary>
+    private bool IsOfOtherSide(PeerGreeting peer) => Map is { } map && peer.ClusterId != 0
+        && peer.FailoverId != map.Failovers.Id && !map.HasMember(peer.Node, peer.Birth);
 }

@@ -4,7 +4,8 @@
 //   | settings digest u64 | incarnation u64 | oldest level u8 | newest level u8 | cluster's level u8 |
 //   | flags u8 (1: has secret, 2: doubts its log) | nonce 16 | recovered offset i64 |
 //   | log position of the other node | earlier runs u8, then that many log runs | port for cluster clients u16 |
-//   | optional: Sentinel port u16 (0: none), start time i64 | additions of later versions | crc32c u32 |
+//   | optional: Sentinel port u16 (0: none), start time i64 | optional: failover ID u64 |
+//   | additions of later versions | crc32c u32 |
 //
 // The field "bytes" is the length of the whole greeting, and the checksum covers everything before it. A later version
 // adds its fields before the checksum, and an earlier version skips them. A peer is refused before any frame is read if
@@ -73,13 +74,18 @@ public sealed record PeerGreeting(
     /// <summary>Null if the node has no Sentinel port.</summary>
     public SentinelInfo? Sentinel { get; init; }
 
+    /// <summary>The <see cref="FailoverHistory.Id"/> of its map.</summary>
+    public ulong FailoverId { get; init; }
+
     public void Encode(ByteWriter to)
     {
         int start = to.Length;
         to.Write("TORCPEER"u8);
         to.WriteUInt16(ProtocolVersion);
         int length = BytesMin + sizeof(byte) + Runs.Earlier.Length * LogRun.Bytes + sizeof(ushort);
-        to.WriteUInt16((ushort)(Sentinel is null ? length : length + SentinelInfo.Bytes));
+        SentinelInfo? sentinel = Sentinel ?? (FailoverId == 0 ? null : new SentinelInfo(Port: 0, StartedMs: 0));
+        length += (sentinel is null ? 0 : SentinelInfo.Bytes) + (FailoverId == 0 ? 0 : sizeof(ulong));
+        to.WriteUInt16((ushort)length);
         to.WriteUInt16(Node);
         to.WriteUInt32((uint)ProcessId);
         to.WriteUInt64(ClusterId);
@@ -98,7 +104,9 @@ public sealed record PeerGreeting(
         foreach (LogRun run in Runs.Earlier)
             run.Encode(to);
         to.WriteUInt16((ushort)ClusterPort);
-        Sentinel?.Encode(to);
+        sentinel?.Encode(to);
+        if (FailoverId != 0)
+            to.WriteUInt64(FailoverId);
         to.WriteUInt32(Crc32C.Compute(to.Written[start..]));
     }
 
@@ -164,6 +172,7 @@ public sealed record PeerGreeting(
             Runs = DecodeRuns(ref reader, new LogRun(incarnation, found)),
             ClusterPort = reader.Remaining >= sizeof(ushort) + sizeof(uint) ? reader.ReadUInt16() : 0,
             Sentinel = reader.Remaining >= SentinelInfo.Bytes + sizeof(uint) ? SentinelInfo.Decode(ref reader) : null,
+            FailoverId = reader.Remaining >= sizeof(ulong) + sizeof(uint) ? reader.ReadUInt64() : 0,
         };
     }
 

@@ -17,5 +17,5 @@ internal sealed class WaitingScan(Shard shard, Request request) : IBatchWaiter
         shard.Route(request, isStillHere ? shard.View.Self : Router.None);
     }
 
-    public void GiveUp() => shard.Replies.Error(request, KeyQueues.UnfinishedBatchError, refused: true);
+    public void GiveUp() => shard.Replies.Error(request, shard.Queues.UnfinishedBatchError, refused: true);
 }

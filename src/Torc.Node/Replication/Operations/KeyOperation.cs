@@ -154,7 +154,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         string lower = level != LowestLevel && RuleOf(LowestLevel).IsMetBy(inSync.Except(failed))
             ? $", or run it at a lower level (TORC.CONSISTENCY {setting})"
             : "";
-        return $"UNAVAILABLE {subject} needs {shortage.Describe(rule)}; {shortage.Remedy(rule)}{lower}";
+        return $"UNAVAILABLE {subject} needs {shortage.Describe(rule)}; {shortage.Remedy(rule, Shard.View)}{lower}";
     }
 
     /// <summary>The lowest consistency level that a client can make this request run at.</summary>

@@ -35,9 +35,9 @@ internal enum WaitReason
 
 internal sealed class KeyQueues(Shard shard)
 {
-    public const string UnfinishedBatchError =
+    public string UnfinishedBatchError =>
         "UNAVAILABLE this key belongs to an unfinished transaction, and too few replicas respond to finish it; "
-        + "try again later";
+        + (shard.View.OutageAdvice ?? "try again later");
 
     private static readonly WaitReason[] Reasons = Enum.GetValues<WaitReason>();
 

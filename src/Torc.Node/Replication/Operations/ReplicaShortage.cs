@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Cluster.Control;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -47,7 +48,14 @@ internal readonly record struct ReplicaShortage(
     }
 
     /// <summary>What the client can do without changing its consistency level.</summary>
-    public string Remedy(in QuorumRule rule) => rule.IsMetBy(InSync) ? "try again" : "wait for nodes to come back";
+    public string Remedy(in QuorumRule rule, ClusterView view)
+    {
+        if (rule.IsMetBy(InSync))
+            return "try again";
+        ReadOnlySpan<ushort> members = Map.MembersOf(Partition);
+        ReplicaSet local = LevelRules.In(Map, members, ReplicaSet.FirstOf(members.Length), Map.DataCentreOf(view.Self));
+        return (rule.IsMetBy(local) ? null : view.OutageAdvice) ?? "wait for nodes to come back";
+    }
 
     private string ScopeOf(ReplicaSet set)
     {

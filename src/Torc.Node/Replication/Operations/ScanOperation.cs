@@ -222,7 +222,7 @@ internal sealed class ScanOperation : Operation, IResumable
         }
         var shortage = new ReplicaShortage(Shard.View.Map!, _request.Partition, inSync, _passed);
         string error = $"UNAVAILABLE the scan of partition {_request.Partition} needs {shortage.Describe(Rule)}";
-        Shard.Replies.Error(_request, $"{error}; {shortage.Remedy(Rule)}", refused: true);
+        Shard.Replies.Error(_request, $"{error}; {shortage.Remedy(Rule, Shard.View)}", refused: true);
         End();
     }
 

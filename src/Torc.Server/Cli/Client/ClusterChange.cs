@@ -14,11 +14,13 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     /// <summary>The node that is asked is no member any more, and knows nothing of what goes on now.</summary>
     private (long Node, string Why)? _removed;
 
-    private const string Onward =
-        "The change continues in the background. Watch it with 'torc progress', or stop it with 'torc cancel'.";
+    private bool _isFailingOver;
 
     private const string Undecided =
         "The change may have been accepted, or may still be: check 'torc progress' and 'torc status' before you retry.";
+
+    private string Onward => "The change continues in the background. Watch it with 'torc progress'"
+        + (_isFailingOver ? "." : ", or stop it with 'torc cancel'.");
 
     /// <param name="change">The words after TORC.CLUSTER.</param>
     internal void ShowPlan(string[] change) => Print(node.Call(["TORC.CLUSTER", "PLAN", .. change]));
@@ -141,7 +143,8 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     {
         RespValue status = node.Call(["TORC.CLUSTER", "STATUS"]);
         string waits = string.Join(' ', status["waits"]!.Items.Select(static wait => wait.Text));
-        if (status["standing"]?.Text == "removed")
+        _isFailingOver = status["failovers"]?.Items.Any(static entry => entry.Items[1].Text == "merging") == true;
+        if (status["standing"]?.Text is "removed" or "lost")
             _removed = (status["self"]!.Integer, waits);
         return (status["changing"]!.Integer != 0, status["moves-planned"]!.Integer + status["moves-begun"]!.Integer, waits);
     }
@@ -180,7 +183,7 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         }
     }
 
-    private static void Print(RespValue plan)
+    internal static void Print(RespValue plan)
     {
         long copies = plan["copies"]!.Integer, replicas = plan["replicas"]!.Integer;
         Screen.Console.WriteLine(copies == 0

@@ -31,6 +31,8 @@ internal static class ClusterChangeCommands
         Keyspace(),
         Cancel(),
         Progress(),
+        FailoverCommands.Failover(),
+        FailoverCommands.Failback(),
         RecoverVoters(),
     ];
 

@@ -44,6 +44,12 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.VotersRecovered:
                 _log.VotersRecovered(happened.Detail ?? "");
                 break;
+            case NodeEventKind.FailedOver:
+                _log.FailedOver(happened.Detail ?? "");
+                break;
+            case NodeEventKind.SplitBrain:
+                _log.SplitBrain(happened.Detail ?? "");
+                break;
             case NodeEventKind.Removed:
                 _log.Removed(happened.Node, happened.Detail ?? "");
                 break;

@@ -136,6 +136,14 @@ internal static partial class LogMessages
         + "reconnect")]
     internal static partial void VotersRecovered(this ILogger log, string detail);
 
+    [LoggerMessage(156, LogLevel.Warning, "data center {Name} was declared lost, and the cluster continues without it")]
+    internal static partial void FailedOver(this ILogger log, string name);
+
+    [LoggerMessage(157, LogLevel.Critical,
+        "SPLIT BRAIN: data center {Name} and this side have declared each other lost, and both accept writes. Send all "
+        + "clients to one side, stop the other, and add it again with torc failback")]
+    internal static partial void SplitBrain(this ILogger log, string name);
+
     [LoggerMessage(45, LogLevel.Error,
         "{Detail}. Was its data directory restored to an earlier state? Its replicas do not count toward consistency "
         + "levels until they have caught up")]

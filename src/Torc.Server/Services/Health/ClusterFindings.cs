@@ -13,6 +13,7 @@ internal static class ClusterFindings
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
         ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), outlook.PartitionsShort == 0 ? Failures(cluster) : null, Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
+            .Concat(DataCentreFindings.Of(outlook))
             .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster)).Concat(Import(cluster))
             .Concat(cluster.UntaggedKeys.Select(Untagged).DistinctBy(static finding => finding.Title))
         : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
@@ -51,6 +52,9 @@ internal static class ClusterFindings
                 "Admit it from a member's dashboard, or run 'torc join' against a member."),
             "removed" =>
                 ("This node was removed from its cluster", "Stop it, and check the cluster's status on a member."),
+            "lost" => ("This node refuses clients",
+                "Send clients to the surviving data center. To add this node again, stop it, move its data directory "
+                + "aside, start it with the same command, and run 'torc failback' on a survivor."),
             "replaced" => ("Another process has replaced this node",
                 "Both processes use copies of the same data directory. Stop the one that you do not want."),
             "starting" => ("This node is starting", "Wait until it has loaded its data, or ask another node."),
@@ -77,7 +81,7 @@ internal static class ClusterFindings
         var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down", $"{HealthText.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice) { Nodes = down };
 
         // To remove what may hold the last copy of a write is nothing to be offered.
-        if (isShort || outlook.IsChanging || !HasMajority(outlook))
+        if (isShort || outlook.IsChanging || !HasMajority(outlook) || outlook.FailoverCandidates.Count > 0)
             return finding;
         if (isOne && outlook.Candidates is [string candidate])
             return finding with { Advice = $"{advice} If it is permanently lost, replace it with the new node.", Change = ["replace", $"{down[0]}", candidate] };
@@ -97,7 +101,8 @@ internal static class ClusterFindings
 
     private static Finding? Voters(ClusterSummary outlook) => HasMajority(outlook) ? null : new Finding(
         Severity.Warning, "voters", "Most voters are down", "Members, users and indexes cannot be changed.",
-            "Restart them. Only if they are permanently lost, see 'torc recover-voters --help'.")
+        outlook.FailoverCandidates.Count > 0 ? "Restart them. A failover also replaces them."
+            : "Restart them. Only if they are permanently lost, see 'torc recover-voters --help'.")
     {
         Nodes = [.. outlook.Members.Where(static member => member is { IsVoter: true, IsUp: false }).Select(static member => member.Id)],
     };
@@ -164,7 +169,7 @@ internal static class ClusterFindings
         return waitsForNode || outlook.WaitsForSpace
             ? new Finding(Severity.Warning, "change-waits", $"{what} may have to wait", progress, waits)
             {
-                Change = waitsForNode ? ["cancel"] : [],
+                Change = waitsForNode && !outlook.IsFailingOver ? ["cancel"] : [],
             }
             : new Finding(Severity.Notice, "change", $"{what} is in progress",
                 string.Join(' ', [progress, .. outlook.Waits]).Trim(), "No action is needed.");
@@ -175,15 +180,17 @@ internal static class ClusterFindings
         if (outlook.Candidates.Count == 0 || outlook.IsChanging)
             return null;
         bool isOne = outlook.Candidates.Count == 1, areAllUp = outlook.Members.All(static member => member.IsUp);
+        bool mayBeReturning = outlook.LostDataCentres.Count > 0;
         return new Finding(
             Severity.Notice, "candidates", isOne
                 ? "A new node is waiting to join"
                 : $"{outlook.Candidates.Count} new nodes are waiting to join",
             $"{(isOne ? "It is" : "They are")} at {string.Join(", ", outlook.Candidates)}.",
                 $"Admit {(isOne ? "it" : "them")} "
-                + $"{(areAllUp ? $"if you started {(isOne ? "it" : "them")}" : "once all members are up")}.")
+                + $"{(areAllUp ? $"if you started {(isOne ? "it" : "them")}" : "once all members are up")}."
+                + (mayBeReturning ? " For a lost data center, use 'torc failback' instead of 'torc join'." : ""))
         {
-            Change = areAllUp ? ["join", .. outlook.Candidates] : [],
+            Change = areAllUp && !mayBeReturning ? ["join", .. outlook.Candidates] : [],
         };
     }
 

@@ -31,6 +31,10 @@ internal static class ClusterSummaries
             PartitionsAtRisk = atRisk,
             PartitionsDegraded = degraded,
             Candidates = [.. view.Candidates.Select(static node => node.PeerAddress)],
+            IsFailingOver = map.IsFailingOver,
+            FailoverCandidates = map.Level < ClusterLevel.Failovers ? []
+                : [.. DataCentreOutage.Unreachable(view).Where(dc => DataCentreOutage.IsNeededForMajority(map, dc))],
+            LostDataCentres = [.. map.Failovers.AwaitingFailback.Select(static failover => failover.DataCentre)],
             Scaling = new ScalingSummary(scaling.Word, scaling.NodesMin, scaling.NodesMax),
             IsChanging = map.IsChanging,
             WaitsForSpace = ChangeWaits.NodesWithoutSpace(view).Any(),

@@ -119,6 +119,18 @@ public sealed record ClusterSummary
 
     public bool IsChanging { get; init; }
 
+    /// <summary>The change in progress is a failover, which cannot be canceled.</summary>
+    public bool IsFailingOver { get; init; }
+
+    /// <summary>Unreachable data centers without which some keys have no majority.</summary>
+    public IReadOnlyList<string> FailoverCandidates { get; init => field = value ?? []; } = [];
+
+    /// <summary>Data centers that were declared lost, and await their failback.</summary>
+    public IReadOnlyList<string> LostDataCentres { get; init => field = value ?? []; } = [];
+
+    /// <summary>A data center that has fenced this side and was fenced by it. Normally empty.</summary>
+    public string SplitFrom { get; init => field = value ?? ""; } = "";
+
     /// <summary>The change under way waits for memory or disk space on some node.</summary>
     public bool WaitsForSpace { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Core.Maps;
+using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
@@ -54,6 +55,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                     + "other first nodes are connected",
                 MembershipState.Joining => Joining(host),
                 MembershipState.Removed => "the node was removed from its cluster",
+                MembershipState.Lost => "the node was declared lost in a failover",
                 MembershipState.Replaced =>
                     "another process with a copy of this node's data directory has replaced it; stop one of the two",
                 _ => PeerReadiness.ShortageOf(host.View) ?? PeerReadiness.Unlinked(host.View, host.Serving) ?? CatchingUp(host)
@@ -175,6 +177,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             MembershipState.Forming => listed with { State = "forming" },
             MembershipState.Joining => listed with { State = "joining" },
             MembershipState.Removed => listed with { State = "removed" },
+            MembershipState.Lost => listed with { State = "lost" },
             MembershipState.Replaced => listed with { State = "replaced" },
             _ => WithPartitions(listed, host, host.View.Map!),
         };
@@ -194,7 +197,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             Copies = (map?.Copies ?? settings.Get(SettingTable.ReplicationFactor)).ToString(),
             Partitions = map?.PartitionCount ?? settings.Get(SettingTable.Partitions),
             Nodes = [.. nodes.Select(Listed)],
-            Outlook = Host is { IsServing: true } host ? ClusterSummaries.Of(view ?? host.View, host.Parts.Node.IsCompleteHere) : null,
+            Outlook = Host is { IsServing: true } host ? Outlook(view ?? host.View, host.Parts.Node) : null,
         };
     }
 
@@ -235,6 +238,11 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         if (Host is { IsServing: true } host)
             NodeMetricsPage.Write(to, host, _watch!, _backups?.State);
     }
+
+    private static ClusterSummary? Outlook(ClusterView view, TorcNode node) =>
+        ClusterSummaries.Of(view, node.IsCompleteHere) is { } summary
+            ? summary with { SplitFrom = node.Control.Split.OtherSide ?? "" }
+            : null;
 
     private ushort OwnId => Host?.Parts.Node.Control.Self.Id ?? (settings.PlaceAmongFirstNodes is >= 0 and int place ? (ushort)place : NodeInfo.NoId);
 

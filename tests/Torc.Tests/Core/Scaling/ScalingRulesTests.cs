@@ -1,5 +1,6 @@
 using Torc.Base;
 using Torc.Core.Changes;
+using Torc.Core.Maps;
 using Torc.Core.Scaling;
 using static Torc.Tests.Core.Scaling.ModelCluster;
 
@@ -212,6 +213,20 @@ public sealed class ScalingRulesTests
         cluster.Say(static policy => policy with { Mode = ScalingMode.On });
         cluster.Run(2 * CoolDown);
         cluster.Map.NodeOf(2)!.Weight.ShouldBeLessThan(170);
+    }
+
+    [Fact]
+    public void It_only_makes_suggestions_while_a_data_center_awaits_its_failback()
+    {
+        var cluster = new ModelCluster(3) { Demand = 3 };
+        ClusterMapDraft draft = ClusterMapDraft.After(cluster.Map);
+        draft.Failovers = draft.Failovers.Add(new Failover(1, "west", 3, [new LostNode(9, 999, "west:7379")]));
+        cluster.Map = draft.ToMap();
+
+        cluster.Run(2 * CoolDown);
+
+        cluster.Calls.ShouldBeEmpty();
+        cluster.Reason.ShouldEndWith("until the failback of data center west.");
     }
 
     [Theory]

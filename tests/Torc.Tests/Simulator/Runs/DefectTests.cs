@@ -1,3 +1,4 @@
+using Torc.Simulator.Failovers;
 using Torc.Simulator.Runs;
 using Torc.Tests.Node.Replication.Commits;
 
@@ -110,7 +111,10 @@ public class DefectTests
     };
 
     public static TheoryData<Defect> Defects =>
-        [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect))];
+    [
+        .. Enum.GetValues<Defect>()
+            .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Stages(defect)),
+    ];
 
     [Theory]
     [MemberData(nameof(Defects))]

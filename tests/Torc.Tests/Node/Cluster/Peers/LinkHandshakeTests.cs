@@ -322,6 +322,7 @@ public sealed class LinkHandshakeTests
         {
             NewestLevel = ClusterLevel.Newest + 1,
             Sentinel = new SentinelInfo(26379, 1), // Later fields follow all of today's, including optional ones.
+            FailoverId = 5,
         };
         byte[] longer = Longer(later, added: 100);
         Side dialler = Dialler(withSecret ? Secret : null);

@@ -1,0 +1,82 @@
+using Torc.Base;
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Simulator.Loads;
+using Torc.Simulator.Runs;
+using Torc.Storage;
+
+namespace Torc.Simulator.Failovers;
+
+/// <summary>What really happens to the data center that is declared lost.</summary>
+internal enum Outage
+{
+    PowerLoss,
+
+    /// <summary>It is cut off, and reconnects just as the failover begins.</summary>
+    ShortCut,
+
+    /// <summary>It is cut off, and keeps serving local consistency levels.</summary>
+    Cut,
+
+    /// <summary>It also takes over the votes, and admits a node.</summary>
+    CutWithOwnMaps,
+
+    /// <summary>It declares the other side lost.</summary>
+    Mutual,
+}
+
+/// <summary>The cluster and the outage of one <see cref="FailoverRun"/>.</summary>
+internal sealed record FailoverPlan(ulong Seed)
+{
+    public int NodesPerSite { get; init; } = 3;
+
+    public int ReplicasPerSite { get; init; } = 3;
+
+    /// <summary>Data center 0 starts with the majority of the voters.</summary>
+    public int LostSite { get; init; }
+
+    public Outage Outage { get; init; }
+
+    /// <summary>One way, between the data centers.</summary>
+    public long DelayMicros { get; init; } = 1_000;
+
+    public int Shards { get; init; } = 1;
+
+    public bool UsesLinksOnDemand { get; init; }
+
+    /// <summary>Repair is slow, so that it does not do the work of the failover's merge in advance.</summary>
+    internal RunSettings Settings => LoadedCluster.Calm with
+    {
+        Nodes = 2 * NodesPerSite,
+        DataCentres = 2,
+        Copies = ReplicationFactor.Of([new("dc0", ReplicasPerSite), new("dc1", ReplicasPerSite)], out _)!,
+        Partitions = 8,
+        Shards = Shards,
+        HasFailover = true,
+        Node = new NodeOptions { FullMeshNodesMax = UsesLinksOnDemand ? 2 : 17, ExchangeRowsPerTickMax = 2 },
+        Storage = new StorageOptions { Durability = Durability.Always, SegmentBytes = 1 << 18 },
+        Network = LoadedCluster.Calm.Network with { DelayMeanMicros = 300, GiveUpMaxMs = 5_000 },
+        DiskMicrosMean = 500,
+    };
+
+    /// <summary>Consecutive seeds cover every outage of both data centers.</summary>
+    public static FailoverPlan Draw(ulong seed)
+    {
+        SeededRandom random = new SeededRandom(seed).Fork("failover plan");
+        int replicas = random.Chance(0.7) ? 3 : 1 + random.Below(2);
+        return new FailoverPlan(seed)
+        {
+            ReplicasPerSite = replicas,
+            NodesPerSite = replicas + (random.Chance(0.2) ? 1 : 0),
+            LostSite = (int)(seed % 2),
+            Outage = (Outage)(seed % (ulong)Enum.GetValues<Outage>().Length),
+            DelayMicros = random.Between(1_000, 30_000),
+            Shards = 1 + random.Below(2),
+            UsesLinksOnDemand = random.Chance(0.15),
+        };
+    }
+
+    public override string ToString() =>
+        $"{Outage} of dc{LostSite}, {ReplicasPerSite} replicas on {NodesPerSite} nodes per site"
+        + (UsesLinksOnDemand ? ", links on demand" : "");
+}

@@ -1,0 +1,48 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+
+namespace Torc.Core.Changes;
+
+/// <summary>Ends the wait for a lost data center. Each method edits a draft, and returns a refusal or null.</summary>
+internal static class FailbackRules
+{
+    /// <summary>Restores the former replica count. The draft must already list the joining nodes.</summary>
+    public static string? Restore(ClusterMapDraft draft, string dataCentre)
+    {
+        if (draft.Failovers.Find(dataCentre) is not { } failover)
+            return NotLost(dataCentre);
+        int nodes = draft.Nodes.Count(node => node.DataCentre == dataCentre);
+        int needed = Math.Clamp(failover.Replicas, 1, failover.Nodes.Count);
+        if (nodes < needed)
+        {
+            return $"Too few nodes of data center {dataCentre} are waiting to join: {nodes} of at least {needed}. Stop "
+                + "its nodes, move their data directories aside, and start them with the same commands. Start new "
+                + $"machines with --dc {dataCentre} and --seeds.";
+        }
+        if (WithReplicasOf(failover, draft.Copies) is not { } copies)
+            return $"A key can have at most {ReplicaSet.ReplicasMax} replicas. Lower the count with 'torc copies'.";
+        draft.Copies = copies;
+        return Forget(draft, dataCentre);
+    }
+
+    public static string? Forget(ClusterMapDraft draft, string dataCentre)
+    {
+        if (draft.Failovers.Find(dataCentre) is null)
+            return NotLost(dataCentre);
+        draft.Failovers = draft.Failovers.Close(dataCentre);
+        return null;
+    }
+
+    private static ReplicationFactor? WithReplicasOf(Failover failover, ReplicationFactor copies)
+    {
+        int total = copies.Total + failover.Replicas;
+        if (!copies.IsByDataCentre)
+            return total <= ReplicaSet.ReplicasMax ? ReplicationFactor.Spread(total) : null;
+        return failover.Replicas == 0
+            ? copies
+            : ReplicationFactor.Of([.. copies.ByDataCentre, new(failover.DataCentre, failover.Replicas)], out _);
+    }
+
+    private static string NotLost(string dataCentre) =>
+        $"Data center {dataCentre} is not declared lost. 'torc status' lists the data centers that are.";
+}

@@ -1,0 +1,114 @@
+using Torc.Base;
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Membership;
+using Torc.Core.Placement;
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Links;
+
+namespace Torc.Tests.Core.Placement;
+
+/// <summary>Nodes 0 to 2 are in east, which has the majority of the voters, and all others are in west.</summary>
+public sealed class FailoverPlannerTests
+{
+    [Theory]
+    [InlineData("east:3,west:3", true)]
+    [InlineData("east:3,west:2", true)]
+    [InlineData("east:1,west:1", true)]
+    [InlineData("east:3", true)]
+    [InlineData("4", true)]
+    [InlineData("east:2,west:3", false)]
+    [InlineData("3", false)]
+    public void Force_is_needed_if_the_lost_site_had_a_quorum_and_failback_restores_the_factor(string copies, bool isSafe)
+    {
+        ClusterMap map = Map(copies);
+        (Plan(map, "west").Refusal is null).ShouldBe(isSafe);
+
+        ClusterMap after = Finish(Plan(map, "west", isForced: true).First!);
+        ClusterMap back = FailBack(after);
+
+        after.Nodes.ShouldAllBe(node => node.DataCentre == "east");
+        back.Copies.ShouldBe(map.Copies);
+        back.Failovers.AwaitingFailback.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Force_does_not_help_without_a_surviving_replica_or_below_the_cluster_level()
+    {
+        Plan(Map("west:3"), "west", isForced: true).Refusal!.ShouldContain("no replica");
+        Plan(Map(level: 7), "west", isForced: true).Refusal!.ShouldContain("torc recover-voters");
+    }
+
+    [Fact]
+    public void Survivors_without_the_voters_must_all_have_the_same_map()
+    {
+        Plan(Map(), "west", reportedEpoch: 2).First!.Epoch.ShouldBe(2UL);
+        Plan(Map(), "east", reportedEpoch: 2).Refusal!.ShouldContain("Try again");
+        Plan(Map(), "east").First!.Epoch.ShouldBe(1 + ChangeSteps.RecoveryEpochs);
+    }
+
+    [Fact]
+    public void A_failover_replaces_a_failback_in_progress()
+    {
+        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(Map(), "west").First!)), [0, 1]);
+
+        ClusterMap after = Finish(Plan(ChangeSteps.Complete(joining, [0]), "west").First!);
+
+        after.ReplicasPerPartition.ShouldBe(3);
+        after.Failovers.AwaitingFailback.ShouldHaveSingleItem().Replicas.ShouldBe(3);
+    }
+
+    [Fact]
+    public void The_history_survives_encoding_and_a_truncated_one_is_refused()
+    {
+        ClusterMap map = Plan(Map(), "west").First!;
+        using var bytes = new ByteWriter();
+        map.Encode(bytes);
+
+        ClusterMap.TryDecode(bytes.Written, out ClusterMap? decoded).ShouldBeTrue();
+
+        decoded!.Failovers.Id.ShouldBe(map.Failovers.Id);
+        decoded.Failovers.LostNodes.ShouldBe(map.Failovers.LostNodes);
+        byte[] history = map.Failovers.Encode();
+        for (int length = 0; length < history.Length; length++)
+            FailoverHistory.TryDecode(history.AsSpan(0, length), out _).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_node_that_the_lost_side_admitted_is_not_taken_for_the_member_with_its_id()
+    {
+        NodeInfo stranger = Node(99) with { Id = 6 };
+        ClusterMap east = FailBack(Finish(Plan(Map(), "west").First!));
+        ClusterMap west = ChangePlanner.Plan(Map(), new ChangeRequest.Join([stranger])).First!;
+        var policy = new LinkPolicy(Node(0), MembershipState.Member, east, FirstNodes: 6);
+
+        policy.IsGuest((policy with { Self = stranger, Map = west }).Greet(1, 0, 1, 0)).ShouldBeTrue();
+        policy.IsGuest((policy with { Self = Node(1), Map = Map() }).Greet(1, 0, 1, 0)).ShouldBeFalse();
+        FailoverFence.DeclaresLost(west, east, stranger, sender: Node(0)).ShouldBeTrue();
+        AddressCorrection.Find(FailoverFence.MapToSave(east, stranger), stranger).ShouldBeNull();
+    }
+
+    private static NodeInfo Node(int id) =>
+        new((ushort)id, $"db{id}:7379", $"db{id}", 6379, 8379, id < 3 ? "east" : "west", "", 1, (ulong)id + 1);
+
+    private static ClusterMap Map(string copies = "east:3,west:3", byte level = ClusterLevel.Newest)
+    {
+        ReplicationFactor.TryParse(copies, out ReplicationFactor? factor, out _).ShouldBeTrue();
+        KeyspaceSettings database = new(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum);
+        return Planner.Create([.. Enumerable.Range(0, 6).Select(Node)], 16, factor!, [database], out _, level);
+    }
+
+    private static PlacementPlan Plan(ClusterMap map, string lost, bool isForced = false, ulong? reportedEpoch = null)
+    {
+        Dictionary<ushort, LiveMember> alive = map.Nodes.Where(node => node.DataCentre != lost)
+            .ToDictionary(node => node.Id, node => new LiveMember(node.Birth, reportedEpoch ?? map.Epoch, _ => true));
+        return new FailoverPlanner(map, lost, alive).Plan(isForced);
+    }
+
+    private static ClusterMap FailBack(ClusterMap map) =>
+        ChangePlanner.Plan(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)])).First!;
+
+    private static ClusterMap Finish(ClusterMap map) =>
+        ChangeSteps.Finish(ChangeSteps.Complete(map, [.. Enumerable.Range(0, 16).Where(map.IsPending)]));
+}

@@ -1,0 +1,140 @@
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Server.Services.Health;
+using Torc.Simulator.Cluster;
+using Torc.Simulator.Failovers;
+
+namespace Torc.Tests.Simulator.Failovers;
+
+/// <summary>The even nodes are in dc0, which has the majority of the voters and is lost.</summary>
+public sealed class FailoverCommandTests : IDisposable
+{
+    private readonly TwoSites _sites = new(new FailoverPlan(Seed: 1));
+
+    private ClusterView View => _sites.Survivors[0].Host!.Node.View;
+
+    public void Dispose() => _sites.Dispose();
+
+    [Fact]
+    public void Errors_and_findings_lead_from_the_outage_to_the_failback()
+    {
+        string[] commands = ["HSET h f v", "LPUSH l x", "EVAL redis.call('INCR',KEYS[1]) 1 n", "MULTI;INCR a;DEL b;EXEC"];
+        Call("TORC.CLUSTER FAILOVER dc0 FORCE").ShouldContain("still reachable (node 0, node 2, node 4)");
+        Call("TORC.CLUSTER FAILOVER mars").ShouldContain("The data centers are dc0, dc1");
+        Call("TORC.CLUSTER FAILOVER dc0 NOW").ShouldContain("no valid change");
+        Call("TORC.CLUSTER FAILBACK dc0").ShouldContain("not declared lost");
+        Kill([.. _sites.Lost]);
+        foreach (string command in commands)
+        {
+            Call($"TORC.CONSISTENCY READ LOCAL_QUORUM WRITE LOCAL_QUORUM;{command}").ShouldMatch(
+                "^UNAVAILABLE .*majority of all replicas.*dc0 is unreachable.*torc failover --lost dc0");
+        }
+        Advice().ShouldHaveSingleItem().ShouldContain("torc failover --lost dc0");
+
+        FailOver("dc0");
+
+        commands.Select(Call).ShouldAllBe(error => error == "");
+        Advice().ShouldHaveSingleItem().ShouldContain("torc failback dc0");
+        Call("TORC.CLUSTER FAILBACK dc0").ShouldContain("0 of at least 3");
+        Call("TORC.CLUSTER FAILBACK dc0 FORGET").ShouldBeEmpty();
+        _sites.Await("the finding is gone", () => !Advice().Any());
+        _sites.Lost[0].Start();
+        AwaitFenced(_sites.Lost[0]);
+    }
+
+    [Fact]
+    public void A_survivor_that_dies_during_the_merge_is_given_up_only_by_force()
+    {
+        SimulatedMachine victim = _sites.Survivors[^1];
+        Call("SET k v").ShouldBeEmpty();
+        Kill([.. _sites.Lost]);
+        _sites.Submit(_sites.Survivors[0], TwoSites.FailoverAt(_sites.Survivors[0], "dc0"));
+        Kill(victim);
+        _sites.Survivors.Remove(victim);
+
+        Call("GET k").ShouldContain("the failover from data center dc0 is in progress");
+        _sites.Ask(_sites.Survivors[0], new OperatorRequest.Cancel())!.ShouldContain("cannot be canceled");
+        Call("TORC.CLUSTER FAILOVER dc0").ShouldMatch("down too .node 5.*QUORUM writes may be lost.*--force");
+        FailOver("dc0 FORCE");
+
+        _sites.Call(_sites.Survivors[0], ["GET", "k"])![0].Text.ShouldBe("v");
+        _sites.Map.Failovers.AwaitingFailback.ShouldHaveSingleItem().Replicas.ShouldBe(3);
+        victim.Start();
+        AwaitFenced(victim);
+    }
+
+    [Fact]
+    public void A_survivor_that_has_lost_its_disk_needs_force_and_then_votes_again()
+    {
+        SimulatedMachine wiped = _sites.Survivors[1];
+        Kill([.. _sites.Lost]);
+        wiped.Wipe();
+        wiped.Start();
+        _sites.Await("it is back", () => View.PeerOf(3) is { MapEpoch: > 0 } peer && peer.Node.Birth == wiped.Birth);
+
+        Call("TORC.CLUSTER FAILOVER dc0").ShouldContain("QUORUM writes may be lost");
+        FailOver("dc0 FORCE");
+
+        _sites.Map.Voters.ShouldBe([1, 3, 5]);
+        _sites.Await("it is in sync", () => _sites.Cluster.Machines.AreWhole(_sites.Map));
+    }
+
+    [Fact]
+    public void A_restarted_site_holds_its_clients_back_until_it_is_fenced()
+    {
+        Kill([.. _sites.Lost]);
+        FailOver("dc0");
+        _sites.Cut(_sites.Lost, _sites.Survivors);
+        _sites.Lost.ForEach(machine => machine.Start());
+        _sites.Cluster.Run(micros: 1_000_000);
+        _sites.Heal(_sites.Lost, _sites.Survivors);
+        NodeHost host = _sites.Lost[0].Host!;
+
+        _sites.Await("it serves", () => host.Node.Control.PauseRecovery.MayServe(host.Now.MonotonicMicros));
+
+        host.Node.View.Membership.ShouldBe(MembershipState.Lost);
+    }
+
+    [Fact]
+    public void A_site_that_has_failed_back_can_survive_the_other_one()
+    {
+        Call("SET k v").ShouldBeEmpty();
+        Kill([.. _sites.Lost]);
+        FailOver("dc0");
+        _sites.Lost.ForEach(machine => machine.Wipe());
+        _sites.Lost.ForEach(machine => machine.Start());
+        _sites.FailBack();
+        SimulatedMachine returned = _sites.Lost[0];
+
+        _sites.Survivors.ForEach(machine => machine.Kill());
+        _sites.Retry("the failover", () => _sites.Ask(returned, TwoSites.FailoverAt(returned, "dc1")));
+        _sites.Await("it ends", () => returned.PersistedMap is ClusterMap { Nodes.Count: 3 });
+
+        _sites.Call(returned, ["GET", "k"])![0].Text.ShouldBe("v");
+        _sites.Survivors[0].Start();
+        AwaitFenced(_sites.Survivors[0]);
+    }
+
+    /// <summary>Takes commands that are separated by semicolons, and returns the last one's error, if any.</summary>
+    private string Call(string commands) =>
+        _sites.Call(_sites.Survivors[0], [.. commands.Split(';').Select(command => command.Split(' '))])![^1]
+            is { IsError: true } error ? error.Text : "";
+
+    private IEnumerable<string> Advice() =>
+        DataCentreFindings.Of(ClusterSummaries.Of(View, _ => true)!).Select(finding => finding.Advice);
+
+    private void Kill(params SimulatedMachine[] machines)
+    {
+        Array.ForEach(machines, machine => machine.Kill());
+        _sites.Await("they count as dead", () => !machines.Any(machine => View.IsAlive((ushort)machine.Id)));
+    }
+
+    private void FailOver(string arguments)
+    {
+        Call($"TORC.CLUSTER FAILOVER {arguments}").ShouldBeEmpty();
+        _sites.Await("the failover ends", () => _sites.Survivors.TrueForAll(TwoSites.HasFailedOver));
+    }
+
+    private void AwaitFenced(SimulatedMachine machine) =>
+        _sites.Await("it is fenced", () => machine.Host?.Node.View.Membership == MembershipState.Lost);
+}
