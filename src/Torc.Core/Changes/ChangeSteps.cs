@@ -125,6 +125,8 @@ public static class ChangeSteps
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.Nodes = [.. map.Nodes.Select(node => node.Id == member.Id ? node.ReachedAs(member) : lost.Contains(node.Id) ? node.Lost() : node)];
+        if (lost.Count > 0)
+            draft.Failovers = draft.Failovers.WithoutAddresses(); // a copy must not dial the original's machines
         return draft.ToMap();
     }
 

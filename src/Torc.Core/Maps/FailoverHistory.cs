@@ -52,6 +52,9 @@ public sealed class FailoverHistory
     internal FailoverHistory WithLostNode(LostNode node) =>
         new([.. _all[..^1], _all[^1] with { Nodes = [.. _all[^1].Nodes, node] }]);
 
+    internal FailoverHistory WithoutAddresses() => new(Array.ConvertAll(_all, static known =>
+        known with { Nodes = [.. known.Nodes.Select(static node => node with { PeerAddress = "" })] }));
+
     internal byte[] Encode()
     {
         using var to = new ByteWriter();

@@ -6,6 +6,7 @@ using Torc.Core.Placement;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
+using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Tests.Core.Placement;
 
@@ -20,7 +21,8 @@ public sealed class FailoverPlannerTests
     [InlineData("4", true)]
     [InlineData("east:2,west:3", false)]
     [InlineData("3", false)]
-    public void Force_is_needed_if_the_lost_site_had_a_quorum_and_failback_restores_the_factor(string copies, bool isSafe)
+    public void Force_is_needed_if_the_lost_site_had_a_quorum_and_failback_restores_the_factor(
+        string copies, bool isSafe)
     {
         ClusterMap map = Map(copies);
         (Plan(map, "west").Refusal is null).ShouldBe(isSafe);
@@ -87,6 +89,30 @@ public sealed class FailoverPlannerTests
         policy.IsGuest((policy with { Self = Node(1), Map = Map() }).Greet(1, 0, 1, 0)).ShouldBeFalse();
         FailoverFence.DeclaresLost(west, east, stranger, sender: Node(0)).ShouldBeTrue();
         AddressCorrection.Find(FailoverFence.MapToSave(east, stranger), stranger).ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_copy_of_the_cluster_forgets_the_addresses_of_the_lost_nodes()
+    {
+        ClusterMap copy = ChangeSteps.Move(Finish(Plan(Map(), "west").First!), Node(0), lost: [1, 2]);
+
+        copy.Failovers.LostNodes.Select(node => node.PeerAddress).ShouldBe(["", "", ""]);
+    }
+
+    [Fact]
+    public void A_restore_ignores_what_the_lost_side_archived_after_the_failover()
+    {
+        List<NodeSnapshot> logs = [LogOf(0, Plan(Map(), "west").First!), LogOf(1, Map()), LogOf(3, Map())];
+
+        Coverage.WithoutLostNodes(logs).ShouldBe(logs[..2]);
+        Coverage.WithoutLostNodes(logs[1..]).ShouldBe(logs[1..]);
+
+        static NodeSnapshot LogOf(ushort id, ClusterMap map)
+        {
+            using var bytes = new ByteWriter();
+            map.Encode(bytes);
+            return new NodeSnapshot($"node-{id}", id, TakenMs: 0, SegmentBytes: 0, bytes.Written.ToArray(), []);
+        }
     }
 
     private static NodeInfo Node(int id) =>

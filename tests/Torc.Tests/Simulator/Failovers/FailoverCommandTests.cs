@@ -1,4 +1,3 @@
-using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Server.Services.Health;
 using Torc.Simulator.Cluster;
@@ -18,7 +17,8 @@ public sealed class FailoverCommandTests : IDisposable
     [Fact]
     public void Errors_and_findings_lead_from_the_outage_to_the_failback()
     {
-        string[] commands = ["HSET h f v", "LPUSH l x", "EVAL redis.call('INCR',KEYS[1]) 1 n", "MULTI;INCR a;DEL b;EXEC"];
+        string[] commands =
+            ["HSET h f v", "LPUSH l x", "EVAL redis.call('INCR',KEYS[1]) 1 n", "MULTI;INCR a;DEL b;EXEC"];
         Call("TORC.CLUSTER FAILOVER dc0 FORCE").ShouldContain("still reachable (node 0, node 2, node 4)");
         Call("TORC.CLUSTER FAILOVER mars").ShouldContain("The data centers are dc0, dc1");
         Call("TORC.CLUSTER FAILOVER dc0 NOW").ShouldContain("no valid change");
@@ -80,8 +80,9 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_restarted_site_holds_its_clients_back_until_it_is_fenced()
+    public void A_restarted_site_holds_its_clients_back_until_it_is_fenced_and_keeps_its_users()
     {
+        Call("ACL SETUSER ada on >secret +ping").ShouldBeEmpty();
         Kill([.. _sites.Lost]);
         FailOver("dc0");
         _sites.Cut(_sites.Lost, _sites.Survivors);
@@ -93,6 +94,10 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Await("it serves", () => host.Node.Control.PauseRecovery.MayServe(host.Now.MonotonicMicros));
 
         host.Node.View.Membership.ShouldBe(MembershipState.Lost);
+        _sites.Lost[0].Kill();
+        _sites.Lost[0].Start();
+        AwaitFenced(_sites.Lost[0]);
+        _sites.Call(_sites.Lost[0], ["AUTH", "ada", "secret"])![0].Text.ShouldBe("OK");
     }
 
     [Fact]
@@ -108,7 +113,7 @@ public sealed class FailoverCommandTests : IDisposable
 
         _sites.Survivors.ForEach(machine => machine.Kill());
         _sites.Retry("the failover", () => _sites.Ask(returned, TwoSites.FailoverAt(returned, "dc1")));
-        _sites.Await("it ends", () => returned.PersistedMap is ClusterMap { Nodes.Count: 3 });
+        _sites.Await("it ends", () => returned.PersistedMap is { Nodes.Count: 3 });
 
         _sites.Call(returned, ["GET", "k"])![0].Text.ShouldBe("v");
         _sites.Survivors[0].Start();

@@ -24,6 +24,17 @@ internal static class Coverage
                 $"the cluster map of {node.Folder} cannot be read; use a version of Torc at least as new as the one "
                 + "that wrote it");
 
+    /// <summary>A data center that was wrongly declared lost keeps archiving writes that must not come back.</summary>
+    internal static List<NodeSnapshot> WithoutLostNodes(List<NodeSnapshot> nodes)
+    {
+        List<ClusterMap> maps = nodes.ConvertAll(MapOf);
+        return [.. nodes.Where((node, index) => !maps.Exists(other => LeavesOut(other, maps[index], node.Id)))];
+
+        static bool LeavesOut(ClusterMap later, ClusterMap own, ushort node) =>
+            later.Failovers.Id != own.Failovers.Id && later.Failovers.Includes(own.Failovers)
+            && !later.HasMember(node, own.NodeOf(node)?.Birth ?? 0);
+    }
+
     /// <param name="partitions">Of the cluster.</param>
     /// <param name="atMs">The point in time, or when the backup was requested. No log was cut earlier.</param>
     internal static int[] Uncovered(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)

@@ -41,6 +41,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         if (nodes.Count == 0)
             throw new BackupException(string.Join("; ",
                 problems.Values.Prepend("no node's archive covers this point in time")));
+        nodes = Coverage.WithoutLostNodes(nodes);
         var point = new RestorePoint(wallMs, nodes, []);
         IEnumerable<NodeInfo> absent = point.Map.Nodes.Where(member => !nodes.Exists(node => node.Id == member.Id));
         return point
