@@ -15,10 +15,14 @@ public static class DataCentreOutage
         where !members.Any(member => IsReachable(view, member.Id))
         select members.Key;
 
-    /// <summary>Whether some partition has no majority without the data center.</summary>
+    /// <summary>
+    /// Whether some partition has no majority without the data center. An active-active database needs a majority in
+    /// every data center that has replicas.
+    /// </summary>
     public static bool IsNeededForMajority(ClusterMap map, string dataCentre) =>
         Enumerable.Range(0, map.PartitionCount).Select(partition => map.ReplicasOf(partition).ToArray())
-            .Any(set => 2 * set.Count(node => map.NodeOf(node)!.DataCentre == dataCentre) >= set.Length);
+            .Any(set => 2 * set.Count(node => map.NodeOf(node)!.DataCentre == dataCentre)
+                >= (map.HasActiveActive ? 1 : set.Length));
 
     /// <summary>Plans a failover from what the node knows about the members at this moment. Thread-safe.</summary>
     public static PlacementPlan PlanFailover(TorcNode node, ClusterMap map, string dataCentre, bool isForced)

@@ -78,9 +78,20 @@ public sealed class ActiveActiveTests
         KillWest(1, 3, 5);
 
         foreach (string command in new[] { "LPUSH l x", "XADD x * f 1", Increment, "RENAME a b", "BZPOPMIN z 1" })
-            Ask(East, command).ShouldMatch("^-UNAVAILABLE .*active-active");
+            Ask(East, command).ShouldMatch("^-UNAVAILABLE .*active-active.*torc failover --lost dc1");
         _cluster.Await(East, _cluster[East].CallTogether("MULTI", "HSET k f 1", "EXEC")).ShouldContain("active-active");
         WriteLocally(East, "HSET k f 1");
+    }
+
+    [Fact]
+    public void The_error_names_a_missing_data_center_even_if_the_others_are_a_majority()
+    {
+        var cluster = new IndexedCluster(3, dataCentres: 3);
+        cluster.Ask(0, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
+        cluster.Loop.Kill(2);
+
+        cluster.Ask(0, "LPUSH l x").ShouldContain("torc failover --lost dc2");
+        cluster.Ask(0, Increment).ShouldContain("torc failover --lost dc2");
     }
 
     /// <summary>Nodes 3 and 5 are a local quorum, which could overwrite the result without having seen it.</summary>
@@ -177,10 +188,9 @@ public sealed class ActiveActiveTests
     public void A_command_that_changes_nothing_does_not_undo_a_remote_write()
     {
         int coordinator = _cluster[0].ReplicasOf("k").First(static node => node % 2 == West);
-        int[] others = [.. new[] { 1, 3, 5 }.Where(node => node != coordinator)];
-        ForEachLink((_, to) => others.Contains(to), Loop.Cut);
+        ForEachLink((_, to) => to % 2 == West && to != coordinator, Loop.Cut);
         WriteLocally(East, "SADD k a");
-        Loop.Elapse(500); // the relay may be one of the others
+        Loop.Elapse(500); // the relay may be cut off
         Cut();
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Lose);
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Heal);

@@ -120,6 +120,24 @@ public sealed class FailoverCommandTests : IDisposable
         AwaitFenced(_sites.Survivors[0]);
     }
 
+    [Fact]
+    public void An_active_active_database_keeps_its_local_writes_and_regains_its_queues()
+    {
+        Call("TORC.CLUSTER POLICY 0 active-active").ShouldBeEmpty();
+        Kill([.. _sites.Lost]);
+        Call("TORC.CONSISTENCY RESET;HSET h f v").ShouldBeEmpty();
+        Call("TORC.CONSISTENCY RESET;LPUSH l x").ShouldMatch("active-active.*torc failover --lost dc0");
+
+        FailOver("dc0");
+
+        Call("TORC.CONSISTENCY RESET;LPUSH l x").ShouldBeEmpty();
+        Call("TORC.CONSISTENCY RESET;EVAL redis.call('HSET',KEYS[1],'g',1) 1 h").ShouldBeEmpty();
+        _sites.Lost.ForEach(machine => machine.Wipe());
+        _sites.Lost.ForEach(machine => machine.Start());
+        _sites.FailBack();
+        _sites.Call(_sites.Lost[0], ["TORC.CONSISTENCY", "RESET"], ["HLEN", "h"])![1].Integer.ShouldBe(2);
+    }
+
     /// <summary>Takes commands that are separated by semicolons, and returns the last one's error, if any.</summary>
     private string Call(string commands) =>
         _sites.Call(_sites.Survivors[0], [.. commands.Split(';').Select(command => command.Split(' '))])![^1]
