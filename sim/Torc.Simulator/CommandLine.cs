@@ -8,6 +8,7 @@ using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Sites;
 
 namespace Torc.Simulator;
 
@@ -29,6 +30,8 @@ public sealed record CommandLine
           --only-units        like --units, without the other clients, which makes a run cheaper
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
+          --sites 2,2,1       use sites with these numbers of replicas, 30 to 150 ms apart; with --healthy: lose each of
+                              three sites in turn, and let no command fail in the others
           --shards N          give each node N shards
           --reshard           give a node a random number of shards at each restart
           --level N           keep the cluster at level N
@@ -124,6 +127,9 @@ public sealed record CommandLine
 
     public int? Nodes { get; init; }
 
+    /// <summary>The number of replicas in each site; see <see cref="SiteRuns"/>.</summary>
+    public IReadOnlyList<int>? SiteReplicas { get; init; }
+
     public int? Shards { get; init; }
 
     public bool Reshards { get; init; }
@@ -140,9 +146,11 @@ public sealed record CommandLine
     {
         long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
         RunSettings drawn = Healthy
-            ? HealthyRuns.Draw(seed)
+            ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
             : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies, Paging).Settings;
         RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax, Reshards = Reshards };
+        if (SiteReplicas is not null)
+            settings = SiteRuns.Into(settings, SiteReplicas, seed);
         if (Shards is { } shards)
             settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
@@ -236,6 +244,7 @@ public sealed record CommandLine
                 this with { FirstSeed = first, LastSeed = last },
             "--jobs" when isSeed && seed is > 0 and <= 512 => this with { Jobs = (int)seed },
             "--nodes" when isSeed && seed is > 0 and <= 16 => this with { Nodes = (int)seed },
+            "--sites" when SiteRuns.ParseLayout(value) is { } replicas => this with { SiteReplicas = replicas },
             "--capacity" when ParseSizes(value) is { } sizes => this with { CapacitySizes = sizes },
             "--partitions" when isSeed && seed <= ClusterMap.PartitionsMax && ulong.IsPow2(seed) =>
                 this with { Capacity = Capacity with { Partitions = (int)seed } },

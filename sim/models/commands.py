@@ -1,6 +1,7 @@
 """The single-key operations that batches must coexist with: quorum reads, blind writes and per-key Paxos."""
 from collections.abc import Collection
 
+from .chains import ChainedProposal
 from .claims import Claim
 from .history import Request
 from .network import Process
@@ -44,6 +45,10 @@ def run_command(node: Node, request: Request) -> Process[None]:
         reads: Round[Reading] = Round(node, "read", key, lambda peer: peer.replicas[key].read())
         if (yield from granted(reads)) and (reading := newest(reads.answers.values())).is_accepted:
             request.answer((reading.row.value,), node.network.now)
+            return
+    elif node.settings.sites:
+        yield from ChainedProposal(node, request).run()
+        if request.attempts:
             return
     claim = Claim(node, [key], request.begin)
     for _ in range(PROMISE_ATTEMPTS):

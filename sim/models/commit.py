@@ -36,11 +36,12 @@ class Commit:
         self.home = batch.record.home
         self.proposal = Accepted((batch.sequence, ZERO), True)
         self.is_early = False  # the local votes come first
+        defers_peers = node.settings.syncs or node.settings.sites
         self.votes: dict[str, Round[bool]] = {
-            key: Round(node, "prepare", key, partial(self.vote, key), defers_peers=node.settings.syncs)
+            key: Round(node, "prepare", key, partial(self.vote, key), defers_peers=defers_peers)
             for key in batch.entries}
         self.is_early = node.settings.early_commit and self.is_half_of_quorum(node)
-        if node.settings.syncs:
+        if defers_peers:
             self.ask_peers()
 
     def ask_peers(self) -> None:
@@ -67,6 +68,9 @@ class Commit:
         if refusal := peer.replicas[key].prepare(self.batch):
             return refusal
         peer.spawn(watch_lock(peer, key))
+        return self.on_prepared(key, peer)
+
+    def on_prepared(self, key: str, peer: Node) -> bool:
         is_stale = any(peer.memory.served.get((each, self.node.id), 0) > self.run for each in self.batch.entries)
         if not self.is_early or not self.is_half_of_quorum(peer) or is_stale and peer.follows(Rule.EARLY_RUN):
             return False
@@ -79,9 +83,12 @@ class Commit:
             return acceptors
         return {peer: voter._replace(served={}) for peer, voter in acceptors.items()}
 
+    def begin_accepts(self) -> Round[bool]:
+        return propose(self.node, self.batch.record, self.proposal)
+
     def accepted(self) -> Process[bool]:
         """Any majority decides, including two peers whose votes arrive before the coordinator's log is synced."""
-        accepts = propose(self.node, self.batch.record, self.proposal)
+        accepts = self.begin_accepts()
 
         def has_ended() -> bool:
             for peer, voter in self.early_acceptors().items():

@@ -13,6 +13,10 @@ from .replica import Batch, Record, Replica, Version
 from .settings import Settings
 
 
+def site_of(node: int) -> int:
+    return node % 3
+
+
 class Placement(NamedTuple):
     epoch: int
     sets: tuple[tuple[int, ...], ...]  # the current replicas, then the next ones during a move

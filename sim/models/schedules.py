@@ -6,6 +6,7 @@ from .cluster import APART, SAME
 from .envelope_schedules import ENVELOPE_SCHEDULES
 from .repair import repair
 from .settings import Rule
+from .site_schedules import SITE_SCHEDULES
 from .stage import Stage
 
 
@@ -340,4 +341,5 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.EARLY_MAJORITY: single_acceptance,
     Rule.EARLY_STALE: wiped_early_acceptor,
     **ENVELOPE_SCHEDULES,
+    **SITE_SCHEDULES,
 }

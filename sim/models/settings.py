@@ -52,6 +52,12 @@ class Rule(Enum):
     OWN_RESULTS = auto()
     NO_VALUE_NO_PROOF = auto()
     KEEP_TOMBSTONE = auto()
+    SITE_FIRST = auto()
+    SITE_ALL = auto()
+    SITE_RUN = auto()
+    CHAIN_BASE = auto()
+    CHAIN_PROMISE = auto()
+    CHAIN_RUN = auto()
 
 
 class Policy(Flag):
@@ -74,6 +80,7 @@ class Settings:
     lease_ticks: int = 30  # the lifetime of a claim, a hold and a hold's promise
     request_ticks: int = 100
     syncs: bool = False  # `durability always`
+    sites: bool = False  # the nodes are in three sites
     shares_records: bool = False  # a commit record may live in another partition that has the same replicas
     stall_ticks: int = 60  # how long an origin waits for the home
     record_ticks: int = 300  # how long a request record keeps its value

@@ -10,6 +10,7 @@ from .node import Node
 from .quorum import Round, granted
 from .replica import Batch, Entry, Refusal, Replies
 from .settings import Policy, Rule
+from .sites import SiteCommit
 
 BACKOFF_TICKS = 5
 FORWARD_TICKS = 500
@@ -86,7 +87,8 @@ class Group:
     def attempt(self, entries: dict[str, Entry], is_held: bool) -> Process[bool | None]:
         self.execute(entries)
         writes = any(entry.value is not None for entry in entries.values())
-        return (yield from self.commit(entries, is_held) if writes else self.validate(entries))
+        locks_reads = self.node.settings.sites and len(entries) > 1 and not is_held and not self.aborts
+        return (yield from self.commit(entries, is_held) if writes or locks_reads else self.validate(entries))
 
     def execute(self, entries: dict[str, Entry]) -> None:
         """Puts the new values into the entries."""
@@ -118,7 +120,8 @@ class Group:
         for request in writers:
             request.attempts += 1
         record, sequence = take_record(self.node, choose_home(self.node, entries))
-        commit = Commit(self.node, Batch(record, sequence, entries, is_held, self.claim.age, self.aborts, writers))
+        batch = Batch(record, sequence, entries, is_held, self.claim.age, self.aborts, writers)
+        commit = (SiteCommit if self.node.settings.sites else Commit)(self.node, batch)
         outcome = yield from commit.outcome()
         if outcome is not None:
             self.node.spawn(commit.finish(outcome))

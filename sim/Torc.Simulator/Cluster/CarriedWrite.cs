@@ -10,6 +10,8 @@ internal readonly record struct CarriedWrite(ulong Operation, Version Version)
 {
     public static bool TryRead(in PeerMessage message, out CarriedWrite carried)
     {
+        if (message.Kind == PeerMessageKind.ProposalChain && ProposalChain.TryRead(message, out ProposalChain chain))
+            return TryRead(chain.Proposal, out carried);
         WriteMessage write = default;
         EditMessage edit = default;
         bool isWrite = message.Kind switch

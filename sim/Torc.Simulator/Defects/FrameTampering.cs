@@ -52,6 +52,7 @@ internal abstract class FrameTampering
     public static FrameTampering? WithoutHost(Defect defect) => defect switch
     {
         >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
+        >= Defect.ChainBaseIgnored and <= Defect.SiteVoteAfterWipe => new BrokenSiteRounds(defect),
         Defect.FallbackKeepsVersion => new ReusedVersions(),
         Defect.RetryProposed => new ProposedRetries(),
         Defect.HoldsNotConfirmed or Defect.HoldsNotReleased => new BrokenHolds(defect),

@@ -26,6 +26,9 @@ public sealed record NetworkOptions
 
     public long ConnectTimeoutMs { get; init; } = 1_000;
 
+    /// <summary>If set, messages between sites take this much longer, also after faults are healed.</summary>
+    public SiteDistances? Sites { get; init; }
+
     public static NetworkOptions Draw(SeededRandom random) => new()
     {
         DelayMinMicros = random.Between(10, 500),

@@ -225,7 +225,7 @@ public sealed class SimulatedNetwork
 
     private long DelayMicros(int from, int to)
     {
-        long delay = Options.DelayMinMicros;
+        long delay = Options.DelayMinMicros + (Options.Sites?.OneWayMicros(from, to) ?? 0);
         if (Options.DelayMeanMicros > 0)
             delay += (long)_random.Exponential(Options.DelayMeanMicros);
         if (!_isCalm && Options.SpikeChance > 0 && _random.Chance(Options.SpikeChance))

@@ -374,6 +374,24 @@ public enum Defect
     /// <summary>The nodes of a lost data center join again with their old rows.</summary>
     FailbackKeepsData,
 
+    /// <summary>A replica passes a proposal on although its row is newer than the base.</summary>
+    ChainBaseIgnored,
+
+    /// <summary>A replica passes a proposal on without promising its version.</summary>
+    ChainNotPromised,
+
+    /// <summary>A proposal is accepted although a replica that promised it has lost its disk.</summary>
+    ChainAcceptedAfterWipe,
+
+    /// <summary>A site accepts a commit although the coordinator's site has not prepared the batch.</summary>
+    SiteDecidesAlone,
+
+    /// <summary>A site accepts a commit after the first of its votes.</summary>
+    SiteVoteNotAwaited,
+
+    /// <summary>A site accepts a commit although a replica that voted has lost its disk.</summary>
+    SiteVoteAfterWipe,
+
     /// <summary>A sweep deletes the nodes of leased trees.</summary>
     SweepIgnoresLeases,
 

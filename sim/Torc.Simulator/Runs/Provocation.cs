@@ -69,6 +69,8 @@ internal static class Provocation
         >= Defect.BaseUnchecked and <= Defect.RecoveryNeedsSyncedReplicas => CommitProvocation.Of(defect),
         >= Defect.PipelineNotOrdered and <= Defect.MultiKeyReadNotValidated => CommitProvocation.OfPipelines(defect),
         >= Defect.RequestRecordNotWritten and <= Defect.EarlyCommitBeforeSync => CommitProvocation.OfQueues(),
+        >= Defect.ChainBaseIgnored and <= Defect.SiteVoteAfterWipe =>
+            Sites.SiteRuns.Into(CommitProvocation.Of(defect), [2, 2, 1], seed: 1),
         Defect.HoldsNotConfirmed => CommitProvocation.OfAudits(),
         Defect.HoldsNotReleased => HealthyRuns.Draw(seed: 1),
         >= Defect.SweepIgnoresLeases and <= Defect.RetiredTreeForgotten => Paged(defect, drawn),

@@ -93,7 +93,9 @@ public sealed record RunPlan
             Seed = seed,
             DurationMicros = durationMicros,
             Settings = settings,
-            Faults = [.. Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros)],
+            Faults = settings.ChecksSiteOutages
+                ? [.. Sites.SiteOutages.Plan(settings, random.Fork("site outages"), durationMicros)]
+                : [.. Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros)],
             Changes = [.. PlannedChange.Plan(settings.Changes, random.Fork("change plan"), durationMicros)],
             Clients = [.. Enumerable.Range(0, settings.Workload.Clients), .. Enumerable.Range(FirstOrderedClient, settings.OrderedClients),
                 .. Enumerable.Range(FirstUnitClient, settings.UnitClients), .. Enumerable.Range(FirstWaitingClient, settings.WaitingClients),

@@ -43,6 +43,9 @@ public sealed record RunResult(
     /// <summary>The calls of the ledger's clients that succeeded.</summary>
     public int LedgerCalls { get; init; }
 
+    /// <summary>The calls of <see cref="Sites.SiteClients"/> that succeeded.</summary>
+    public int SiteCalls { get; init; }
+
     /// <summary>The reads that checked the order of pipelined writes.</summary>
     public int PipelineReads { get; init; }
 

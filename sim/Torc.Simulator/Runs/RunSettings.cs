@@ -97,6 +97,9 @@ public sealed record RunSettings
 
     public LedgerWorkload Ledger { get; init; } = LedgerWorkload.None;
 
+    /// <summary>Faults follow <see cref="Sites.SiteOutages"/>, and <see cref="Sites.SiteClients"/> run.</summary>
+    public bool ChecksSiteOutages { get; init; }
+
     public PipelineWorkload Pipelines { get; init; } = PipelineWorkload.None;
 
     public QueueWorkload Queues { get; init; } = QueueWorkload.None;

@@ -61,6 +61,7 @@ public sealed class SimulationRun
     private readonly TransactionClients _units;
     private readonly TransactionChecker _unitChecker;
     private readonly LedgerClients _ledger;
+    private readonly Sites.SiteClients _siteClients;
     private readonly PipelineClients _pipelines;
     private readonly QueueClients _jobs;
     private readonly ListClients _lists;
@@ -107,6 +108,7 @@ public sealed class SimulationRun
         _units = new TransactionClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
         LedgerWorkload ledger = settings.HasLedger ? settings.Ledger : LedgerWorkload.None;
         _ledger = new LedgerClients(ledger, callers, random.Fork("ledger"));
+        _siteClients = new Sites.SiteClients(plan, callers, random.Fork("site clients"));
         PipelineWorkload pipelines = settings.HasLedger ? settings.Pipelines : PipelineWorkload.None;
         _pipelines = new PipelineClients(pipelines, callers, random.Fork("pipelines"));
         _jobs = new QueueClients(settings.HasLedger ? settings.Queues : QueueWorkload.None, callers, random.Fork("jobs"));
@@ -165,6 +167,7 @@ public sealed class SimulationRun
             client.Start();
         _units.Start();
         _ledger.Start();
+        _siteClients.Start();
         _pipelines.Start();
         _jobs.Start();
         _lists.Start();
@@ -181,6 +184,7 @@ public sealed class SimulationRun
             client.Stop();
         _units.Stop();
         _ledger.Stop();
+        _siteClients.Stop();
         _pipelines.Stop();
         _jobs.Stop();
         _lists.Stop();
@@ -345,6 +349,7 @@ public sealed class SimulationRun
             OrderChecker.Check(
                 _ordered.Operations, new OrderOptions { WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All, HoldsUntilMicros = HoldsUntil }),
             _units.Check(_unitChecker),
+            _siteClients.Violations,
             _ledger.Check(mayHaveLost: LedgerCalls.Accounts.Any(key => HoldsUntil(key, 0) < long.MaxValue - 1)),
             _pipelines.Check(key => HoldsUntil(key, 0), HasCountedHints),
             _jobs.Check(mayHaveLost: _jobs.Keys.Any(key => HoldsUntil(key, 0) < long.MaxValue - 1)),
@@ -459,6 +464,7 @@ public sealed class SimulationRun
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
         Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.TooHard} had too many to judge",
         LedgerCalls = _ledger.Succeeded,
+        SiteCalls = _siteClients.Succeeded,
         PipelineReads = _pipelines.Reads,
         QueueMoves = _jobs.Moves,
         Paging = CountPaging(),

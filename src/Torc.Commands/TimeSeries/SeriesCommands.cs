@@ -71,7 +71,8 @@ internal static class SeriesCommands
             "Returns the samples of one series in packed form.")),
     ];
 
-    private static CommandSpec Internal(CommandSpec spec) => spec with { Flags = spec.Flags | CommandFlags.Internal };
+    private static CommandSpec Internal(CommandSpec spec) =>
+        spec with { Flags = spec.Flags | CommandFlags.Internal, Traits = spec.Traits | CommandTraits.OrdinaryStep };
 
     /// <summary>A client's command, and the internal one that it runs first.</summary>
     private static CommandSpec[] Write(string inner, int arity, string syntax, WriteHandler handler, string summary, bool grows = true) =>

@@ -162,6 +162,9 @@ public static class ClusterLevel
     /// <summary>From this level on each data center reads functions and scripts from its own replicas.</summary>
     public const byte LocalScripts = 9;
 
+    /// <summary>From this level on updates and write batches can commit in one round trip between sites.</summary>
+    public const byte SiteRounds = 9;
+
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 

@@ -37,6 +37,12 @@ public static class VoterChoice
             chosen.Add(next);
             open.Remove(next);
         }
+        if (!SurviveAnyDataCentre(chosen) && SurviveAnyDataCentre([.. chosen.Take(FewNodes)]))
+            chosen = chosen[..FewNodes];
         return [.. chosen.Select(node => node.Id).Order()];
     }
+
+    /// <summary>Three voters in three data centers do, but five do not if two of those have only one node.</summary>
+    private static bool SurviveAnyDataCentre(List<NodeInfo> voters) =>
+        voters.CountBy(static node => node.DataCentre).All(site => 2 * site.Value < voters.Count);
 }

@@ -23,10 +23,11 @@ public class FrozenNumbersTests
             "21 ScanReply", "22 Forward", "23 ForwardReply", "24 List", "25 ListReply", "26 Hint", "27 HintReply", "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 NamedForward", "33 Edit", "34 ChangeSet", "35 RowWanted",
             "36 Proposal", "37 ProposalRefusal", "38 Ping", "39 Pong",
             "40 TreeRoots", "41 TreeRootsReply", "42 TreeNodes", "43 TreeNodesReply", "44 Floor", "45 FloorReply",
-            "46 EditProposal", "48 Interest", "49 InterestHeard", "50 Publication",
+            "46 EditProposal", "47 ProposalChain", "48 Interest", "49 InterestHeard", "50 Publication",
             "51 Prepare", "52 Vote", "53 Resolve", "54 Resolved", "55 Ballot", "56 BallotReply", "57 Claim", "58 Fetch",
             "59 FetchReply", "60 Wake", "61 Envelope", "62 EnvelopeReply", "63 Routes", "64 UntaggedKeys",
             "65 RecordQuery", "66 RecordReply",
+            "79 SiteVote",
             "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing",
             "96 CausalTime",
         ]);

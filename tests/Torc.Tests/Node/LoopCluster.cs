@@ -7,6 +7,7 @@ using Torc.Node;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Disks;
+using Torc.Simulator.Network;
 using Torc.Storage;
 
 namespace Torc.Tests.Node;
@@ -24,6 +25,8 @@ internal sealed class LoopCluster
     private readonly HashSet<(int At, int Of)> _guests = [];
     private readonly Dictionary<int, string> _moved = [];
     private readonly PipelineOrder _order;
+    private readonly ReplicationFactor? _factor;
+    private readonly List<(long DueMicros, Queue<byte[]> Link, byte[] Frames)> _betweenSites = [];
     private long _micros = 1_000_000;
 
     /// <param name="nodes">How many.</param>
@@ -39,11 +42,13 @@ internal sealed class LoopCluster
     /// <param name="host">Of all nodes, as clients are told it.</param>
     /// <param name="copies">Of each key, in each data centre.</param>
     /// <param name="order">The pipeline order of all databases.</param>
+    /// <param name="factor">Overrides <paramref name="copies"/>.</param>
     public LoopCluster(
         int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null, int dataCentres = 1,
         bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest, StorageOptions? storage = null, string host = "127.0.0.1", int copies = 3,
-        PipelineOrder order = PipelineOrder.Bulk)
+        PipelineOrder order = PipelineOrder.Bulk, ReplicationFactor? factor = null)
     {
+        _factor = factor;
         _order = order;
         Host = host;
         Copies = copies;
@@ -95,6 +100,9 @@ internal sealed class LoopCluster
     /// <summary>Bytes of frames that nodes sent to nodes of other data centres.</summary>
     public long BytesAcross { get; private set; }
 
+    /// <summary>If set, frames between sites reach their links only as <see cref="Elapse"/> lets time pass.</summary>
+    public SiteDistances? Distances { get; init; }
+
     public long WallMs { get; set; } = 1_800_000_000_000;
 
     public Instant Now => new(_micros, WallMs);
@@ -107,7 +115,7 @@ internal sealed class LoopCluster
     public LoopNode this[int index] => _nodes[index];
 
     public FormationSettings Settings => new(
-        _addresses, PartitionsSetting, Copies * DataCentres,
+        _addresses, PartitionsSetting, _factor ?? Copies * DataCentres,
         [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id =>
             new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum, Sloppy)
             {
@@ -216,7 +224,11 @@ internal sealed class LoopCluster
     {
         BytesSent += frames.Length;
         BytesAcross += from % DataCentres != IndexOf(to) % DataCentres ? frames.Length : 0;
-        if (_links.TryGetValue((from, IndexOf(to)), out Queue<byte[]>? link))
+        if (!_links.TryGetValue((from, IndexOf(to)), out Queue<byte[]>? link))
+            return;
+        if (Distances?.OneWayMicros(from, IndexOf(to)) is > 0 and long delayMicros)
+            _betweenSites.Add((_micros + delayMicros, link, frames.ToArray()));
+        else
             link.Enqueue(frames.ToArray());
     }
 
@@ -262,6 +274,9 @@ internal sealed class LoopCluster
         {
             _micros += 20_000;
             WallMs += 20;
+            foreach ((_, Queue<byte[]> link, byte[] frames) in _betweenSites.Where(sent => sent.DueMicros <= _micros))
+                link.Enqueue(frames);
+            _betweenSites.RemoveAll(sent => sent.DueMicros <= _micros);
             foreach (LoopNode node in _nodes.Where(node => node.Index != Paused))
                 node.Tick();
             Run();

@@ -147,7 +147,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
             Fail(ReplyReader.ErrorText(reply).Text());
             return;
         }
-        long lateMicros = Session.Now.MonotonicMicros - (Session.Node.Options.SpeculativeReadMs * Instant.MicrosPerMs);
+        int patienceMs = Session.View.WithRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
+        long lateMicros = Session.Now.MonotonicMicros - (patienceMs * Instant.MicrosPerMs);
         foreach (TaskComparison share in _comparisons.FindAll(share => share.WorkedMicros <= lateMicros))
             AvoidSlowNodes(share, static _ => true);
         foreach (TaskComparison share in _comparisons.FindAll(WaitsForStalledNode))

@@ -4,6 +4,7 @@
 //
 // The budget is the work that pipelines have completed in about the last eighth of the operation timeout. By Little's
 // law, it grows while commands take less than that time and shrinks while they take more, however fast the node is.
+// A round trip between sites is added to that time, because distance is no sign of overload.
 //
 // Connections do not queue for a shared pool, because commands that wait for a lock or a dead peer could then hold the
 // whole pool. Each connection always has a small window, and only its own replies make room in that window.
@@ -39,9 +40,10 @@ public sealed class PipelineBudget
     public long Waits => Interlocked.Read(ref _waits);
 
     /// <summary>Records completed work and returns the current budget, both in units of small commands.</summary>
-    internal long Update(long completedUnits, Instant now, NodeOptions options)
+    internal long Update(long completedUnits, Instant now, NodeOptions options, int siteRoundTripMs)
     {
-        long stepMicros = options.OperationTimeoutMs * Instant.MicrosPerMs / (TimeoutDivisor * DecaySteps);
+        long periodMicros = options.OperationTimeoutMs * Instant.MicrosPerMs / TimeoutDivisor;
+        long stepMicros = (periodMicros + (siteRoundTripMs * Instant.MicrosPerMs)) / DecaySteps;
         long last = Volatile.Read(ref _decayedMicros);
         long steps = (now.MonotonicMicros - last) / stepMicros;
         if (steps > 0 && Interlocked.CompareExchange(ref _decayedMicros, last + (steps * stepMicros), last) == last)

@@ -66,7 +66,7 @@ internal struct PipelineWindow(Session session)
     {
         long units = (CommandsAnswered - _reportedCommands) * _recentUnits / _recentCommands;
         _reportedCommands = CommandsAnswered;
-        return Budget.Update(units, session.Now, session.Node.Options);
+        return Budget.Update(units, session.Now, session.Node.Options, session.View.SiteRoundTripMs);
     }
 
     private void Resize()

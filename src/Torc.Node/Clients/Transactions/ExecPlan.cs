@@ -81,7 +81,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         bool hasWatchFailed = session.Watched.HasFailed;
         _watched = session.Watched.Take(_watched);
         _retries = _watched.Count > 0 ? session.Watched.Retries : null;
-        _retries?.OnExecStarted(session.Now);
+        _retries?.OnExecStarted(session);
         if (transaction.IsFailed)
         {
             Fail("EXECABORT Transaction discarded because of previous errors."u8);

@@ -52,8 +52,8 @@ internal sealed class WatchRetries
             _priority = _claims[^1].Priority;
     }
 
-    public void OnExecStarted(Instant now) =>
-        _isPrompt = now.MonotonicMicros - _watchedMicros < WatchClaim.LeaseMs * Instant.MicrosPerMs;
+    public void OnExecStarted(Session session) => _isPrompt = session.Now.MonotonicMicros - _watchedMicros
+        < session.View.WithRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
 
     /// <summary>An EXEC with watched keys has ended. Lets the next client have them.</summary>
     public void OnExecEnded(PlanContext context, bool isAborted)

@@ -36,12 +36,16 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>Changes when the peer has considered this node down, and so has sent it no writes.</summary>
     public int ReportedOutages { get; init; }
 
+    /// <summary>The usual round trip to a peer in another data center, and 0 for any other peer.</summary>
+    public int SiteRoundTripMs { get; init; }
+
     /// <summary>Classes of nearness, the lowest to be asked first: coarse, because small differences say nothing.</summary>
     /// <remarks>Opening a link costs more than asking a near peer, but less than always asking a distant one.</remarks>
     public int Distance => this switch
     {
         { Reluctance: > 0 } => int.MaxValue - ReluctanceMax + Reluctance,
         { IsRelayed: true } => IsPresumedNear ? 1 : int.MaxValue - ReluctanceMax,
+        { SiteRoundTripMs: >= DistantMs } => SiteRoundTripMs,
         _ => 2 * BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1),
     };
 
@@ -59,6 +63,9 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     public Responsiveness Responsiveness { get; init; }
 
     private const int ReluctanceMax = 4;
+
+    /// <summary>Sites this far away are ranked by their round trips, because a factor of two matters there.</summary>
+    private const int DistantMs = 10;
 
     /// <summary>Round trips below twice this are all near.</summary>
     private const long NearMicros = 2_000;
@@ -81,6 +88,9 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
 /// </summary>
 public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<PeerState> peers, bool clockIsTrusted, MembershipState standing)
 {
+    /// <summary>A longer round trip is a fault, and must not stretch the timeouts that handle faults.</summary>
+    private const int SiteRoundTripMsMax = 300;
+
     public ushort Self { get; } = self;
 
     public ClusterMap? Map { get; } = map;
@@ -111,6 +121,25 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     public bool UsesLinksOnDemand { get; init; }
 
     internal bool AreAllAlive { get; } = peers.All(static peer => peer.IsAlive);
+
+    /// <summary>The cluster has several data centers, and uses the protocols that cross between them once.</summary>
+    internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.SiteRounds, DataCentreCount: > 1 };
+
+    /// <summary>The round trip to the farthest data center that is up, or 0 if there is no other.</summary>
+    internal int SiteRoundTripMs { get; } = Math.Min(
+        SiteRoundTripMsMax,
+        peers.Aggregate(0, static (longest, peer) => Math.Max(longest, peer.IsUp ? peer.SiteRoundTripMs : 0)));
+
+    /// <summary>Extends a time that suits one data center by some round trips to the farthest other one.</summary>
+    internal int WithRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
+
+    /// <summary>
+    /// Whether two members share a site other than this node's. What they do in sequence can arrive here in any order,
+    /// because the delays of their links differ by more than the time that a message takes between them.
+    /// </summary>
+    internal bool ShareRemoteSite(ushort one, ushort other) =>
+        IsMultiSite && PeerOf(one)?.Node.DataCentre is { } site
+        && site == PeerOf(other)?.Node.DataCentre && site != PeerOf(Self)?.Node.DataCentre;
 
     public bool IsFormed => Map is not null;
 
@@ -195,5 +224,6 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     /// <summary>Latencies only choose among replicas, so that small changes do not make a new view.</summary>
     private static bool IsOtherLatency(PeerState a, PeerState b) =>
-        Math.Abs(a.LatencyMicros - b.LatencyMicros) > Math.Max(200, a.LatencyMicros / 2);
+        Math.Abs(a.LatencyMicros - b.LatencyMicros) > Math.Max(200, a.LatencyMicros / 2)
+        || Math.Abs(a.SiteRoundTripMs - b.SiteRoundTripMs) > Math.Max(2, a.SiteRoundTripMs / 8);
 }

@@ -718,6 +718,7 @@ public sealed class ControlPlane
         {
             IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),
             Responsiveness = Stalls.Of(listed.Id),
+            SiteRoundTripMs = listed.DataCentre == _self.DataCentre ? 0 : Stalls.RoundTripMsOf(listed.Id),
             HasHints = _reports.KeepsHints(listed.Id),
             LocallyInSync = _reports.LocallyInSyncOf(listed.Id),
             HasFullDisk = _reports.HasFullDisk(listed.Id),

@@ -33,6 +33,9 @@ internal sealed class StallDetector(NodeOptions options)
 
     public Responsiveness Of(ushort node) => Find(node)?.State ?? Responsiveness.Responsive;
 
+    /// <summary>The usual round trip to a peer, without its pauses; 0 until it is measured.</summary>
+    public int RoundTripMsOf(ushort node) => (int)((Find(node)?.RoundTripMicros ?? 0) / Instant.MicrosPerMs);
+
     /// <summary>The peer was sent a message that it is likely to answer.</summary>
     public void OnAsked(ushort node, Instant now)
     {

@@ -58,6 +58,7 @@ public enum PeerMessageKind : byte
     FloorReply = 45,
 
     EditProposal = 46,
+    ProposalChain = 47,
 
     Interest = 48,
     InterestHeard = 49,
@@ -82,6 +83,8 @@ public enum PeerMessageKind : byte
     UntaggedKeys = 64,
     RecordQuery = 65,
     RecordReply = 66,
+
+    SiteVote = 79,
 
     MemberStatuses = 80,
     MembersHeard = 81,

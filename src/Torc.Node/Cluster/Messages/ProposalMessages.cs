@@ -60,7 +60,8 @@ public ref struct ProposalMessage
 /// <summary>
 /// A replica has not accepted a <see cref="ProposalMessage"/>, and never will:
 /// <c>operation u64 | keyspace u8 | proposed version 16 | key blob</c>. It names the key because the command may have
-/// committed on the other replicas and ended, in which case the coordinator still owes this replica the row.
+/// committed on the other replicas and ended, in which case the coordinator still owes this replica the row. The
+/// refusal of a <see cref="ProposalChain"/> may end with <c>acceptor u16</c>.
 /// </summary>
 public readonly ref struct ProposalRefusal
 {
@@ -72,14 +73,20 @@ public readonly ref struct ProposalRefusal
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
+    /// <summary>The replica that will not accept the proposal, or null for the sender.</summary>
+    public ushort? Acceptor { get; private init; }
+
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version proposed)
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version proposed,
+        ushort? acceptor = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ProposalRefusal, partition);
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
         body.WriteVersion(proposed);
         body.WriteBlob(key);
+        if (acceptor is { } node)
+            body.WriteUInt16(node);
         to.End();
     }
 
@@ -92,6 +99,7 @@ public readonly ref struct ProposalRefusal
             Keyspace = reader.ReadByte(),
             Proposed = reader.ReadVersion(),
             Key = reader.ReadBlob(),
+            Acceptor = reader.Remaining > 0 ? reader.ReadUInt16() : null,
         };
         return reader.Complete && message.Keyspace < KeyspaceSettings.UserKeyspacesMax;
     }

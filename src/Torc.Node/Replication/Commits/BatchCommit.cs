@@ -5,7 +5,8 @@
 // 3. Resolve: the replicas apply or discard their parts. When a quorum has applied each key, the record is reused.
 //
 // A read-only batch has only the first step, without locks. With several keys that step runs twice: the first round
-// shows that each row was current, and the second that none had changed by the time the first one ended.
+// shows that each row was current, and the second that none had changed by the time the first one ended. With three
+// distant sites, it first tries to lock its keys and commit instead, which crosses between the sites only once.
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -36,11 +37,18 @@ internal sealed class BatchCommit
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
 
+    /// <summary>So many attempts end at a conflict in this site, because a retry is faster than other sites.</summary>
+    private const int AttemptsWithinSiteMax = 2;
+
+    /// <summary>With fewer sites, a cut link would leave read locks in place. Near sites gain nothing.</summary>
+    private const int ReadLockSitesMin = 3, ReadLockRoundTripMsMin = 10;
+
     private readonly Shard _shard;
     private readonly ClusterMap _map;
     private readonly BatchVotes _votes;
+    private readonly SiteCommit? _sites;
     private readonly long _startedMicros, _author;
-    private readonly bool _isLastRound, _isSecondRound;
+    private readonly bool _isLastRound, _isSecondRound, _isReadOnly;
     private BatchProposal? _proposal; // null once its owner has the result
     private PrepareMode _mode;
     private Phase _phase;
@@ -58,13 +66,16 @@ internal sealed class BatchCommit
         _votes = new BatchVotes(shard, proposal.Keys, proposal.Level);
         _deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs + TransferMs);
         _isLastRound = isSecondRound || proposal.ValidatesOnce || proposal.Keys.Length == 1;
-        _mode = Array.Exists(proposal.Keys, static key => key.IsWrite) ? PrepareMode.Lock : PrepareMode.Validate;
+        _isReadOnly = !Array.Exists(proposal.Keys, static key => key.IsWrite);
+        SiteCommit? sites = !_isReadOnly || PrefersReadLocks ? SiteCommit.TryCreate(shard, _votes) : null;
+        _mode = _isReadOnly && sites is null ? PrepareMode.Validate : PrepareMode.Lock;
+        _sites = sites is not null && PartForEarlyCommit is null ? sites : null;
         Id = shard.Commits.Ids.Next(proposal.Keys[0].Partition, needsRecord: _mode == PrepareMode.Lock);
     }
 
     private enum Phase
     {
-        /// <summary>Only this shard's part has been sent, so that peers can commit early.</summary>
+        /// <summary>Only the parts of this shard or site have been sent, so that peers can commit early.</summary>
         PreparingHere,
         Preparing,
         Committing,
@@ -83,7 +94,24 @@ internal sealed class BatchCommit
 
     private int Rounds => _mode == PrepareMode.Validate
         ? (_isSecondRound ? 2 : 1)
-        : (_votes.Parts.Exists(static part => part.Vote is { HasCommitted: true }) ? 1 : 2);
+        : (_sites?.HasUnanimousSite ?? _votes.Parts.Exists(static part => part.Vote is { HasCommitted: true })) ? 1 : 2;
+
+    private bool IsOptimistic =>
+        !_proposal!.Priority.IsNone && !Array.Exists(_proposal.Keys, static key => key.IsPromised);
+
+    private bool RetriesWithinSite =>
+        _shard.View.IsMultiSite && _proposal!.Attempt < AttemptsWithinSiteMax && IsOptimistic;
+
+    private bool PrefersReadLocks => !_isLastRound && _proposal!.Attempt == 0
+        && _map.DataCentreCount >= ReadLockSitesMin && _shard.View.SiteRoundTripMs >= ReadLockRoundTripMsMin
+        && IsOptimistic;
+
+    /// <summary>This shard's part, if any one peer would complete the majority.</summary>
+    private BatchPart? PartForEarlyCommit =>
+        _mode == PrepareMode.Lock && _votes is { IsUniform: true, Parts.Count: 2 or 3 }
+        && !(_shard.WaitsForSync && _shard.View.HasSlowDisk(_shard.View.Self))
+            ? _votes.Parts.Find(IsHere)
+            : null;
 
     private bool IsLate => _shard.Now.MonotonicMicros >= _deadlineMicros;
 
@@ -95,15 +123,20 @@ internal sealed class BatchCommit
 
     public void Begin()
     {
-        BatchPart? own = _votes.Parts.Find(IsHere);
-        bool commitsEarly = _mode == PrepareMode.Lock && own is not null
-            && _votes is { IsUniform: true, Parts.Count: 2 or 3 }
-            && !(_shard.WaitsForSync && _shard.View.HasSlowDisk(_shard.View.Self));
-        _phase = commitsEarly ? Phase.PreparingHere : Phase.Preparing;
+        List<BatchPart>? first = PartForEarlyCommit is { } own ? [own] : _sites?.LocalParts;
+        _phase = first is null ? Phase.Preparing : Phase.PreparingHere;
         if (_votes.FirstRefusedKey >= 0)
             Abort();
+        else if (_sites is { AwaitsLocalVotes: false })
+            PrepareOnPeers();
         else
-            Prepare(commitsEarly ? [own!] : _votes.Parts);
+            Prepare(first ?? _votes.Parts);
+    }
+
+    public void OnEarlyReply(ushort from, in BallotReply reply)
+    {
+        if (IsPreparing)
+            _sites?.EarlyReplies.Add((from, reply));
     }
 
     public void OnVote(ushort from, VoteMessage vote)
@@ -202,12 +235,14 @@ internal sealed class BatchCommit
                 continue;
             part.IsSent = true;
             BatchKey[] keys = _votes.IsUniform ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
+            PrepareMode mode = part.SiteParts > 0 ? PrepareMode.LockAndReport : _mode;
             var message = new PrepareMessage(
-                Id, part.Number, _mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
+                Id, part.Number, mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
                 _map.EpochOf(Id.Home), proposal.Priority, keys)
             {
                 SlowAttempts = byte.CreateSaturating(proposal.SlowAttempts),
                 OtherBytes = _votes.BytesBeside(part),
+                SiteParts = part.SiteParts,
             };
             if (IsHere(part))
             {
@@ -221,14 +256,18 @@ internal sealed class BatchCommit
 
     private void OnOwnVote(VoteMessage vote)
     {
-        if (BatchVotes.IsInFavor(vote))
+        if (_sites is null && BatchVotes.IsInFavor(vote))
             _mode = PrepareMode.LockAndCommit;
-        PrepareOnPeers();
+        if (_hasConflict && RetriesWithinSite)
+            Abort();
+        else if (_sites is not { AwaitsLocalVotes: true })
+            PrepareOnPeers();
     }
 
     private void PrepareOnPeers()
     {
         _phase = Phase.Preparing;
+        _sites?.Delegate();
         Prepare(_votes.Parts);
         CountVotes(mayShortenDeadline: false); // only a peer's vote shows how long a round trip takes
     }
@@ -253,7 +292,8 @@ internal sealed class BatchCommit
             bool isWorthWaiting = _votes.Parts.Exists(
                 part => part.IsAwaited && _shard.View.ReluctanceOf(part.Node) == 0);
             int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, BackoffShiftMax);
-            long roundMicros = _shard.Now.MonotonicMicros - _startedMicros;
+            long roundMicros = Math.Max(
+                _shard.Now.MonotonicMicros - _startedMicros, _shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
             _deadlineMicros = Math.Min(_deadlineMicros, _shard.Deadline(waitMs + TransferMs) + roundMicros);
         }
     }
@@ -267,6 +307,12 @@ internal sealed class BatchCommit
                 Report(BatchResult.Committed);
             else
                 _shard.Commits.Commit(_proposal!, isSecondRound: true);
+            return;
+        }
+        if (_sites is not null)
+        {
+            IEnumerable<ushort> lost = _votes.Parts.Where(static part => part.IsLost).Select(static part => part.Node);
+            BeginDecision(Phase.Committing)?.CommitAcrossSites(_map, _startedMicros, lost, _sites.EarlyReplies);
             return;
         }
         ushort[] acceptors =
@@ -286,13 +332,13 @@ internal sealed class BatchCommit
     private bool IsSecondPeerDue(ushort first) =>
         _shard.WaitsForSync && _votes.Parts.Find(static part => part.IsAwaited) is { } second
         && _shard.View.PeerOf(second.Node)?.Distance <= _shard.View.PeerOf(first)?.Distance
-        && !_shard.Stalls.IsLate(second.Node, _shard.Now);
+        && !_shard.IsRemote(_map, second.Node) && !_shard.Stalls.IsLate(second.Node, _shard.Now);
 
     private void Abort()
     {
         bool mayBeAccepted = _mode == PrepareMode.LockAndCommit
             && _votes.Parts.Exists(part => part is { IsSent: true, Vote: null or { HasCommitted: true } });
-        if (mayBeAccepted)
+        if (mayBeAccepted || _sites is { MayBeAccepted: true })
             BeginDecision(Phase.Aborting)?.Recover();
         else
             EndAborted(Failure());
@@ -346,8 +392,13 @@ internal sealed class BatchCommit
     private void Report(BatchResult result)
     {
         if (result.Outcome == BatchOutcome.Committed)
-            _shard.WriteCounts.CountCommit(Rounds, isReadOnly: _mode == PrepareMode.Validate);
-        _shard.Commits.Report(_proposal!.OnEnded, result);
+            _shard.WriteCounts.CountCommit(Rounds, _isReadOnly);
+        bool hasOnlyLocksFailed = _isReadOnly && _mode != PrepareMode.Validate
+            && result.Outcome is BatchOutcome.Unknown or BatchOutcome.Rejected;
+        if (hasOnlyLocksFailed)
+            _shard.Commits.Commit(_proposal! with { Attempt = 1 });
+        else
+            _shard.Commits.Report(_proposal!.OnEnded, result);
         _proposal = null;
     }
 

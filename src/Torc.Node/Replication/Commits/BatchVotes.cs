@@ -21,6 +21,9 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
 
     public int Bytes { get; set; }
 
+    /// <summary>See <see cref="PrepareMessage.SiteParts"/>. It is 0 if the part does not report its vote.</summary>
+    public ushort SiteParts { get; set; }
+
     public bool IsSent { get; set; }
 
     public VoteMessage? Vote { get; set; }
@@ -54,11 +57,10 @@ internal sealed class BatchVotes
         _partitions = Array.ConvertAll(keys, static key => key.Partition);
         int bytesMax = Math.Min(PartBytesMax, shard.RecordBytesMax / 2);
         Dictionary<int, BatchPart> open = [];
-        IsUniform = level == ConsistencyLevel.Quorum;
         for (int index = 0; index < keys.Length; index++)
         {
             ushort partition = _partitions[index];
-            IsUniform &= !_map.IsPending(partition);
+            HasMovingKey |= _map.IsPending(partition);
             foreach (ushort node in _map.MembersOf(partition))
             {
                 int address = (node << 16) | shard.Commits.Links.ShardOf(node, partition);
@@ -73,13 +75,16 @@ internal sealed class BatchVotes
                 part.Bytes += keys[index].Bytes;
             }
         }
-        IsUniform &= Parts.TrueForAll(part => part.Keys.Count == keys.Length);
+        IsUniform = level == ConsistencyLevel.Quorum && !HasMovingKey
+            && Parts.TrueForAll(part => part.Keys.Count == keys.Length);
     }
 
     public List<BatchPart> Parts { get; } = [];
 
     /// <summary>Every part has all keys, and any majority of the parts is a quorum.</summary>
     public bool IsUniform { get; }
+
+    public bool HasMovingKey { get; }
 
     public bool IsPrepared => FirstKeyWithoutQuorum(static part => part is { IsLost: false, Vote: not null }) < 0;
 
@@ -90,6 +95,9 @@ internal sealed class BatchVotes
     public bool IsApplied =>
         Parts.TrueForAll(static part => part.IsResolved || !part.IsSent)
         || FirstKeyWithoutQuorum(static part => part is { IsLost: false, Vote: not null, IsResolved: true }) < 0;
+
+    /// <summary>Whether these parts prepare every key if their outstanding votes are in favor.</summary>
+    public bool CouldBeQuorum(Func<BatchPart, bool> isSelected) => FirstKeyWithoutQuorum(isSelected) < 0;
 
     /// <summary>The size of the other parts for the same shard.</summary>
     public uint BytesBeside(BatchPart part) => IsUniform ? 0 : uint.CreateSaturating(Parts

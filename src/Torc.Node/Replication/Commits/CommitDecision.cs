@@ -58,6 +58,27 @@ internal sealed class CommitDecision(Shard shard, BatchId batch)
         }
     }
 
+    /// <summary>
+    /// The same for a <see cref="SiteCommit"/>. Replicas may have accepted at any time since the batch began, so the
+    /// round counts as having begun then.
+    /// </summary>
+    /// <param name="map">The map by which the batch was prepared.</param>
+    /// <param name="beganMicros">When the batch began.</param>
+    /// <param name="lost">The nodes that have gone down or may have lost their logs since then.</param>
+    /// <param name="replies">The answers that have already arrived.</param>
+    public void CommitAcrossSites(
+        ClusterMap map, long beganMicros, IEnumerable<ushort> lost, List<(ushort From, BallotReply Reply)> replies)
+    {
+        _mayCommit = true;
+        BeginRound(map, isAccept: true, Proposals.FirstCommit);
+        _sentMicros = beganMicros;
+        foreach (ushort node in lost.Where(node => Members.Contains(node)))
+            _failed = _failed.With(Members.IndexOf(node));
+        SendToAll();
+        for (int index = 0; index < replies.Count && _phase != Phase.Decided; index++)
+            OnReply(replies[index].From, replies[index].Reply);
+    }
+
     /// <summary>Fences all earlier proposals, and chooses the outcome that may already have been chosen.</summary>
     public void Recover()
     {
@@ -168,9 +189,11 @@ internal sealed class CommitDecision(Shard shard, BatchId batch)
     /// <summary>A random delay that grows, so that competing proposers stop preempting each other.</summary>
     private long NextAttemptMicros()
     {
-        long roundMicros = shard.Now.MonotonicMicros - _sentMicros;
+        long roundMicros =
+            Math.Max(shard.Now.MonotonicMicros - _sentMicros, shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         int delayMsMax = shard.Options.TickIntervalMs << Math.Min(_rounds++ / 2, BackoffShiftMax);
-        return shard.Deadline(1 + shard.Commits.Random.Below(delayMsMax)) + (2 * roundMicros);
+        int delayMs = 1 + shard.Commits.Random.Below(shard.View.WithRoundTrips(delayMsMax, 2));
+        return shard.Deadline(delayMs) + (2 * roundMicros);
     }
 
     private void OnGranted()

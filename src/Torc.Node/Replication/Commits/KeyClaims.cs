@@ -65,7 +65,7 @@ internal sealed class KeyClaims(Shard shard)
     /// <summary>The claims that this shard makes for its node's connections, wherever their keys are.</summary>
     public List<WatchClaim> Watches { get; } = [];
 
-    private int LifetimeMs => LifetimeMsMin + (_byKey.Count / KeysPerLifetimeMs);
+    private int LifetimeMs => shard.View.WithRoundTrips(LifetimeMsMin, 1) + (_byKey.Count / KeysPerLifetimeMs);
 
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
@@ -110,6 +110,7 @@ internal sealed class KeyClaims(Shard shard)
 
     /// <summary>
     /// Enforces a claim that the batch's coordinator has not seen, because their link is cut or the claim is new.
+    /// Between the nodes of another site, that is left to its own replicas, which hear of a withdrawal in time.
     /// </summary>
     public bool Refuses(PrepareMessage prepare, in BatchKey key)
     {
@@ -118,8 +119,9 @@ internal sealed class KeyClaims(Shard shard)
             bool isEnforced = claim.Claimant == Claimants.Watch
                 ? claim.IsGranted
                 : claim.Owner.Node != prepare.Batch.Node && claim.Owner != Self
-                    && claim.SinceMicros < shard.Deadline(-PropagationMs);
-            if (isEnforced && claim.Priority < prepare.Priority)
+                    && claim.SinceMicros < shard.Deadline(-shard.View.WithRoundTrips(PropagationMs, 1));
+            if (isEnforced && claim.Priority < prepare.Priority
+                && !shard.View.ShareRemoteSite(claim.Owner.Node, prepare.Batch.Node))
                 return true;
         }
         return false;

@@ -16,13 +16,16 @@ internal enum PrepareMode : byte
     /// more replica completes the majority.
     /// </summary>
     LockAndCommit = 3,
+
+    /// <summary>Like <see cref="Lock"/>, and report the vote within the site (<see cref="SiteCommit"/>).</summary>
+    LockAndReport = 4,
 }
 
 /// <summary>
 /// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
 /// <code>
 /// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16
-///     | slow attempts u8 | other bytes u32 | count u32 | keys
+///     | slow attempts u8 | other bytes u32 | count u32 | keys | site parts u16, only in the mode LockAndReport
 /// </code>
 /// </summary>
 /// <param name="Batch">The batch.</param>
@@ -50,6 +53,9 @@ internal sealed record PrepareMessage(
 
     /// <summary>The size of the batch's other parts for the same shard.</summary>
     public uint OtherBytes { get; init; }
+
+    /// <summary>The number of parts in the receiver's site that must report before the commit is accepted.</summary>
+    public ushort SiteParts { get; init; }
 
     /// <summary>
     /// How long other requests wait for the locks before the replica starts a recovery. The time doubles with each slow
@@ -79,7 +85,10 @@ internal sealed record PrepareMessage(
             if (!BatchKey.TryRead(ref from, out keys[index]))
                 return null;
         }
-        return from.Complete ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherBytes = otherBytes } : null;
+        ushort siteParts = header.Mode == PrepareMode.LockAndReport ? from.ReadUInt16() : default;
+        return from.Complete
+            ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherBytes = otherBytes, SiteParts = siteParts }
+            : null;
     }
 
     public void Write(ByteWriter to)
@@ -96,5 +105,7 @@ internal sealed record PrepareMessage(
         to.WriteUInt32((uint)Keys.Length);
         foreach (ref readonly BatchKey key in Keys.AsSpan())
             key.Write(to);
+        if (Mode == PrepareMode.LockAndReport)
+            to.WriteUInt16(SiteParts);
     }
 }

@@ -16,6 +16,9 @@ namespace Torc.Node.Replication.Commits;
 
 internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatchWaiter
 {
+    /// <summary>How long a part waits for the outcome of a batch that it has probably overtaken.</summary>
+    private const int OvertakenWaitMs = 20;
+
     private readonly KeyVote[] _votes = new KeyVote[prepare.Keys.Length];
     private readonly List<(IBatchWaiter Waiter, long SinceMicros)> _waiters = [];
     private Phase _phase;
@@ -144,10 +147,17 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
         return true;
     }
 
-    /// <summary>Returns null if the key has to wait for storage.</summary>
+    /// <summary>Returns null if the key has to wait.</summary>
     private KeyVote? Validate(in BatchKey key, out ColdRead? cold)
     {
         cold = null;
+        if (shard.View.IsMultiSite && SinceMicros > shard.Deadline(-OvertakenWaitMs)
+            && shard.Locks.FindConflict(prepare, key) is { } holder
+            && shard.View.ShareRemoteSite(holder.Batch.Node, Batch.Node))
+        {
+            shard.Locks.HasParked = true;
+            return null;
+        }
         KeyValidation validation = shard.Commits.Validation;
         KeyVote vote = _hasWaited && IsLate ? KeyVote.Conflict : validation.CheckAccess(prepare, key, ref _newest);
         if (vote != KeyVote.Prepared)
@@ -219,6 +229,8 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
         if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.HomeEpoch))
             vote = vote with { HasCommitted = true };
         shard.Commits.Parts.Send(vote);
+        if (prepare.Mode == PrepareMode.LockAndReport && SiteVotes.IsReported(vote))
+            shard.Commits.SiteVotes.Report(prepare);
     }
 
     private bool TryApply()

@@ -1,4 +1,3 @@
-using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -149,12 +148,7 @@ internal sealed class PreparedParts(Shard shard)
         bool isUrgent = part.IsContended && coordinator != shard.View.Self;
         long patienceMs = part.Message.PatienceMsFor(shard.View.IsStalled(coordinator))
             + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
-        long roundMicros = shard.Syncs.MeanMicros;
-        foreach (PeerState peer in shard.View.Peers)
-        {
-            if (peer.IsUp && shard.IsRemote(shard.View.Map!, peer.Node.Id))
-                roundMicros = Math.Max(roundMicros, shard.Syncs.MeanMicros + peer.LatencyMicros);
-        }
+        long roundMicros = shard.Syncs.MeanMicros + (shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         long ageMicros = shard.Now.MonotonicMicros - part.SinceMicros;
         return ageMicros > (patienceMs * Instant.MicrosPerMs) + (RoundsAllowed * roundMicros);
     }

@@ -56,6 +56,10 @@ internal sealed class ServedCatchUps(Shard shard)
         (CollectionsMarshal.GetValueRefOrAddDefault(_byPartition, partition, out _) ??= [])[node] = _lastMicros;
     }
 
+    public bool HasServed(ushort partition, ushort node) =>
+        _byPartition.TryGetValue(partition, out Dictionary<ushort, long>? nodes)
+        && nodes.TryGetValue(node, out long micros) && !IsTooOld(micros);
+
     /// <summary>Each node's latest catch-up of any of these partitions.</summary>
     public ServedCatchUp[] Of(IEnumerable<ushort> partitions) => IsEmpty ? [] :
     [

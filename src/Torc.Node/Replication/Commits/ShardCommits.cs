@@ -27,6 +27,8 @@ internal sealed class ShardCommits(Shard shard)
 
     public CommitRecords Records { get; } = new(shard);
 
+    public SiteVotes SiteVotes { get; } = new(shard);
+
     public ServedCatchUps CatchUps { get; } = new(shard);
 
     public KeyClaims Claims { get; } = new(shard);
@@ -138,6 +140,7 @@ internal sealed class ShardCommits(Shard shard)
                 _decisions.Remove(batch);
         }
         Parts.OnTick();
+        SiteVotes.OnTick();
         CatchUps.OnTick();
         Claims.OnTick();
         Writes.OnTick();
@@ -168,7 +171,14 @@ internal sealed class ShardCommits(Shard shard)
                 Records.OnBallot(from, ballot);
                 return true;
             case PeerMessageKind.BallotReply when BallotReply.Read(ref body) is var reply && body.Complete:
-                _decisions.GetValueOrDefault(reply.Request.Batch)?.OnReply(from, reply);
+                if (_decisions.TryGetValue(reply.Request.Batch, out CommitDecision? decision))
+                    decision.OnReply(from, reply);
+                else
+                    _commits.GetValueOrDefault(reply.Request.Batch)?.OnEarlyReply(from, reply);
+                return true;
+            case PeerMessageKind.SiteVote when SiteVoteMessage.Read(ref body) is var report && body.Complete
+                && IsValid(report.Batch) && shard.IsHere(report.Batch.Home):
+                SiteVotes.OnReport(report);
                 return true;
             case PeerMessageKind.Fetch or PeerMessageKind.FetchReply:
                 return shard.Transactions.Fetched.TryHandle(from, message);

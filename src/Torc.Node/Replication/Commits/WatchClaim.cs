@@ -22,6 +22,9 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     /// <summary>How long the keys stay claimed after WATCH has stopped waiting.</summary>
     public const int LeaseMs = 100;
 
+    /// <summary>The lease also covers the round trips between sites of WATCH, two reads and EXEC.</summary>
+    public const int LeaseRoundTrips = 4;
+
     private const int RenewalMs = 40, SettlingMs = 5;
 
     private readonly ReplicaSet[] _grants = new ReplicaSet[keys.Length];
@@ -130,7 +133,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     private void BeginLease()
     {
         _phase = Phase.Leased;
-        _deadlineMicros = _shard.Deadline(LeaseMs);
+        _deadlineMicros = _shard.Deadline(_shard.View.WithRoundTrips(LeaseMs, LeaseRoundTrips));
         Answer(_shard, _request);
     }
 

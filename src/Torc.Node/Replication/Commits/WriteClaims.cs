@@ -68,7 +68,8 @@ internal sealed class WriteClaims(Shard shard)
                 Start(claim);
             if (claim.StartedMicros is not { } started)
                 continue;
-            bool isUnopposed = started < shard.Deadline(-UnopposedMsMax) && !IsTaken(claim.Key.GateKey, Youngest);
+            bool isUnopposed = started < shard.Deadline(-shard.View.WithRoundTrips(UnopposedMsMax, 2))
+                && !IsTaken(claim.Key.GateKey, Youngest);
             if (isUnopposed || RunningOn(claim.Key.GateKey) is null)
                 EndTurn(claim);
         }

@@ -41,6 +41,9 @@ internal sealed class AttemptState
     /// <summary>This coordinator must not start another one-round attempt of the forwarded command.</summary>
     public bool IsPastOneRound { get; set; }
 
+    /// <summary>This node must refuse the forwarded command unless it can commit it in one round.</summary>
+    public bool IsOffer { get; set; }
+
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
     public bool IsCounted { get; set; }
 
@@ -55,6 +58,7 @@ internal sealed class AttemptState
         SupersededReply = [];
         IsUnwrittenHedge = false;
         IsPastOneRound = false;
+        IsOffer = false;
         IsCounted = false;
         MayBeApplied = IsUpgraded = IsSupersededLocally = WasForwarded = false;
         Work = null;

@@ -77,4 +77,7 @@ internal enum CommandTraits
 
     /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>
     ChangesOnlyExpiry = 1 << 22,
+
+    /// <summary>Is internal, but needs no particular coordinator, like a client's command: a step of TS.ADD.</summary>
+    OrdinaryStep = 1 << 23,
 }

@@ -7,7 +7,7 @@ namespace Torc.Node.Replication.Homes;
 /// get the same route, whatever their own partitions are.
 /// <code>since 16 | partition u16 | busy u8 | pinned u8</code>
 /// </summary>
-/// <param name="Since">When the route was created.</param>
+/// <param name="Since">When the route was created, and by which node.</param>
 /// <param name="Partition">The partition whose shard runs the transactions.</param>
 /// <param name="IsBusy">Transactions have competed for the keys. Otherwise the route only leads to a large row.</param>
 /// <param name="IsPinned">The partition has a row that is too large for another shard to mirror.</param>

@@ -97,12 +97,19 @@ internal sealed class ShardHomes(Shard shard)
         Reply(origin, header, outcome, results);
     }
 
-    /// <summary>Busy keys need the one node that all agree on. For other keys, this node will do if it has them.</summary>
+    /// <summary>
+    /// Busy keys need the one node that all agree on, preferably in the site that created their route. For other keys,
+    /// this node will do if it has them, and otherwise a replica in its site.
+    /// </summary>
     private int HomeOf(ushort partition, HomeRoute? route)
     {
         bool isInSync = shard.Node.IsCompleteHere(partition);
-        return route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self)
-            ? shard.View.Self
+        if (route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self))
+            return shard.View.Self;
+        ushort origin = route is { IsBusy: true } ? route.Since.Actor.NodeId : shard.View.Self;
+        int near = shard.View.IsMultiSite ? Router.FirstInSiteOf(origin, shard.View, partition, isInSync) : Router.None;
+        return near != Router.None
+            ? near
             : Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, isInSync, isLocal: false);
     }
 

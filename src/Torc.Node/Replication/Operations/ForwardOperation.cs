@@ -47,6 +47,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     private bool _wasLate;
     private bool _isRerouted;
     private bool _isHedged;
+    private bool _isOffer;
     private bool _waitsForMove;
 
     public ForwardLine Line { get; private set; }
@@ -125,8 +126,16 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
     public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
 
-    private void Send(ushort node, DirectRead? direct = null)
+    /// <summary>Later writes of the line wait, because they could overtake this one at the usual coordinator.</summary>
+    public void BeginOffer(ushort proposer)
     {
+        SetRerouted(true);
+        Send(proposer, isOffer: true);
+    }
+
+    private void Send(ushort node, DirectRead? direct = null, bool isOffer = false)
+    {
+        _isOffer = isOffer;
         _direct = direct;
         _node = node;
         _forwards++;
@@ -138,7 +147,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
             return;
         }
         ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
-        IdentifiedForwardMessage.Write(to, Id, _request, first, repeated);
+        IdentifiedForwardMessage.Write(to, Id, _request, first, repeated, isOffer);
     }
 
     public override void OnForwardReply(ushort from, in ForwardReply reply)
@@ -154,6 +163,8 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         _request.MayBeApplied |= reply.MayBeApplied;
         if (_isHedged)
             FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
+        else if (_isOffer && reply.Refused)
+            LeaveShortcut();
         else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
         else if (!WasOfferedToAll)
@@ -175,10 +186,16 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         }
         else if (_direct is { HasFailed: true })
         {
-            _forwards--; // the coordinator has not refused
-            Shard.RefusedForwards.Defer(this);
-            Shard.RefusedForwards.Resume(Line);
+            LeaveShortcut();
         }
+    }
+
+    /// <summary>Forwards the request in the ordinary way after a direct read or an offer has failed.</summary>
+    private void LeaveShortcut()
+    {
+        _forwards--; // the node has not refused to coordinate it
+        Shard.RefusedForwards.Defer(this);
+        Shard.RefusedForwards.Resume(Line);
     }
 
     /// <summary>From then on it is offered again with each tick, not at once.</summary>

@@ -13,30 +13,33 @@ namespace Torc.Node.Replication.Operations;
 /// <code>
 /// may be applied u8 | node u16 | number u64 | first unsettled u64 | count u8 | repeated u64 ... | forward message
 /// </code>
-/// The first byte is 2 for a hedge (<see cref="Stalls.HedgedWrites"/>).
+/// The first byte is 2 for a hedge (<see cref="Stalls.HedgedWrites"/>), and 3 for an offer.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
     private const int HeadBytes = 20;
-    private const byte HedgeCode = 2;
+    private const byte HedgeCode = 2, OfferCode = 3;
 
     /// <param name="to">For the coordinator.</param>
     /// <param name="operation">That waits for the answer.</param>
     /// <param name="request">The change.</param>
     /// <param name="firstUnsettled">The first change of the key under way.</param>
     /// <param name="repeated">Those before it that ran twice.</param>
-    public static void Write(PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated)
+    /// <param name="isOffer">See <see cref="AttemptState.IsOffer"/>.</param>
+    public static void Write(
+        PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
+        bool isOffer = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.NamedForward, request.Partition);
-        WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false);
+        WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false, isOffer);
         to.End();
     }
 
     internal static void WriteBody(
         ByteWriter body, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
-        bool isHedge)
+        bool isHedge, bool isOffer = false)
     {
-        body.WriteByte(isHedge ? HedgeCode : request.MayBeApplied ? (byte)1 : (byte)0);
+        body.WriteByte(isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? (byte)1 : (byte)0);
         body.WriteUInt16(request.RequestId.Node);
         body.WriteUInt64(request.RequestId.Number);
         body.WriteUInt64(firstUnsettled);
@@ -60,7 +63,8 @@ public static class IdentifiedForwardMessage
     {
         var reader = new ByteReader(message.Body);
         byte attempt = reader.ReadByte();
-        into.MayBeApplied = attempt != 0;
+        into.MayBeApplied = attempt is not (0 or OfferCode);
+        into.Attempt.IsOffer = attempt == OfferCode;
         into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
         into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         into.Attempt.FirstUnsettled = reader.ReadUInt64();

@@ -72,6 +72,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private QuorumRule _rule;
     private ReplicaSet _asked, _skipped;
     private long _startedMicros;
+    private int _siteRoundTripMs; // to the farthest replica that was asked
 
     /// <summary>Clears the state of the previous read.</summary>
     public void Reset(int keptBytesMax)
@@ -148,6 +149,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int localIndex = operation.LocalIndex;
         _startedMicros = Shard.Now.MonotonicMicros;
         _isActive = true;
+        _siteRoundTripMs = 0;
         IsAgreed = false;
         operation.Register();
         operation.RememberObserved();
@@ -305,7 +307,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             owner.OnPreempted(Version.None); // starts again, with other replicas
             return;
         }
-        long waited = Shard.Now.MonotonicMicros - _startedMicros;
+        long waited = Shard.Now.MonotonicMicros - _startedMicros - (_siteRoundTripMs * Instant.MicrosPerMs);
         long patienceMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
         if (!_isActive || !MayAskAnother || waited < patienceMicros / EarlySpeculationFactor)
             return;
@@ -419,6 +421,11 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (best < 0)
             return false;
         _asked = _asked.With(best);
+        if (Shard.View.SiteRoundTripMs > _siteRoundTripMs)
+        {
+            int roundTripMs = Shard.View.PeerOf(operation.Replicas[best])!.SiteRoundTripMs;
+            _siteRoundTripMs = Math.Clamp(roundTripMs, _siteRoundTripMs, Shard.View.SiteRoundTripMs);
+        }
         Ask(operation.Replicas[best], wantsData: false);
         return true;
     }

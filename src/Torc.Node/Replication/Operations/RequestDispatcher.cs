@@ -59,7 +59,7 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard, request);
                 break;
-            case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryStartForwarded(request):
+            case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryTakeForwarded(request):
                 break;
             case CommandKind.ReadModifyWrite:
                 if (RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))

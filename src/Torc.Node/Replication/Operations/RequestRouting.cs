@@ -234,6 +234,9 @@ internal sealed class RequestRouting(Shard shard)
         operation.Begin(coordinator);
     }
 
+    /// <summary>Forwards an update to a replica that either commits it in one round or declines it.</summary>
+    public void Offer(Request request, ushort proposer) => NewForward(request).BeginOffer(proposer);
+
     private ForwardOperation NewForward(Request request)
     {
         ForwardOperation operation = shard.Pool.TakeForward();

@@ -30,6 +30,23 @@ public static class Router
             ? view.Self
             : Compare(view, kind, partition, selfComplete, isLocal, excluded);
 
+    /// <summary>
+    /// The first healthy replica in a member's data center, or <see cref="None"/>. It is the coordinator of that data
+    /// center's read-modify-writes at local consistency levels.
+    /// </summary>
+    internal static int FirstInSiteOf(ushort member, ClusterView view, int partition, bool selfComplete)
+    {
+        ClusterMap map = view.Map!;
+        foreach (ushort node in map.PlaceOf(member) < 0 ? [] : map.ReplicasOf(partition))
+        {
+            if (map.DataCentreOf(node) != map.DataCentreOf(member) || !view.IsUp(node) || view.ReluctanceOf(node) > 0)
+                continue;
+            if (node == view.Self ? selfComplete && view.ClockIsTrusted : view.IsPeerComplete(node, partition))
+                return node;
+        }
+        return None;
+    }
+
     /// <summary>The usual case, in which this node's in-sync replica wins without a look at the others.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsBestChoice(ClusterView view, CommandKind kind, int partition)

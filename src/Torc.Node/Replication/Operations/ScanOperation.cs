@@ -143,7 +143,8 @@ internal sealed class ScanOperation : Operation, IResumable
 
     public override void OnTick()
     {
-        if (Shard.Now.MonotonicMicros - _askedMicros >= Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs && AskAnother())
+        int patienceMs = Shard.View.WithRoundTrips(Shard.Options.SpeculativeReadMs, _request.IsLocal ? 0 : 1);
+        if (_askedMicros <= Shard.Deadline(-patienceMs) && AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, _request.Partition));
     }
 

@@ -147,9 +147,9 @@ internal sealed class Promises : IResumable
     public Version ExpiredBound(in RecordKey key) =>
         Version.Max(_expired.OfKey(GateOf(key)), _expired.Of(key.Partition));
 
-    /// <summary>Whether a version could be promised without preempting a promise above the given base.</summary>
+    /// <summary>Whether a version could be promised without preempting another promise above the given base.</summary>
     public bool IsFree(in RecordKey key, Version basis, Version version) =>
-        Of(key) <= basis && ExpiredBound(key) <= version;
+        (Of(key) <= basis || Of(key) == version) && ExpiredBound(key) <= version;
 
     /// <summary>Takes back a promise that replaced no other, and under which nothing was or will be written.</summary>
     public void Withdraw(ulong gate, Version stamp)

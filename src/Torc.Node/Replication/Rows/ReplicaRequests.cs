@@ -60,6 +60,7 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Follow => TryFollow(from, message, finished),
             PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard, from, message, finished),
             PeerMessageKind.EditProposal => ProposalAcceptor.TryHandleEdit(shard, from, message, finished),
+            PeerMessageKind.ProposalChain => ChainedProposals.TryHandle(shard, from, message, finished),
             PeerMessageKind.Edit => TryEdit(from, message, finished),
             PeerMessageKind.Promise => TryPromise(from, message, finished),
             PeerMessageKind.ChangeSet => _batchRequests.TryHandle(from, message, finished),
@@ -94,7 +95,7 @@ internal sealed class ReplicaRequests(Shard shard)
     /// <summary>Defers a message until the write batches that have locked its keys are resolved.</summary>
     private bool TryWaitForLocks(ushort from, in PeerMessage message, ColdRead? finished)
     {
-        PreparedPart? holder = LockHolderOf(message);
+        PreparedPart? holder = LockHolderOf(message) ?? ProposalAcceptor.OvertakenPartOf(shard, from, message);
         bool needsPartition = (message.Kind == PeerMessageKind.Scan && finished is null) || IsCatchUp(message);
         if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
             return false;

@@ -68,7 +68,7 @@ internal sealed class MapChange(Shard shard)
     /// </summary>
     private void OnSwapped()
     {
-        shard.BlockedClients.EndSoon(shard.Deadline(MapPropagationMs));
+        shard.BlockedClients.EndSoon(shard.Deadline(shard.View.WithRoundTrips(MapPropagationMs, 1)));
         shard.Rows.Listener?.OnFlushed(shard.Outbox);
     }
 

@@ -15,7 +15,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
     {
         switch (message.Kind)
         {
-            case PeerMessageKind.Proposal or PeerMessageKind.EditProposal:
+            case PeerMessageKind.Proposal or PeerMessageKind.EditProposal or PeerMessageKind.ProposalChain:
             case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
                 or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
                 shard.Replicas.Handle(from, message, null);
@@ -26,6 +26,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
                 routing.OnForward(from, message);
                 break;
+            case PeerMessageKind.SiteVote:
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)
                     shard.Stalls.OnAnswered(from, shard.Now);

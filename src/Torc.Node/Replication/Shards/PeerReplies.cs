@@ -25,7 +25,7 @@ internal sealed class PeerReplies(Shard shard)
                 shard.Pool.Return(writing);
                 break;
             case PeerMessageKind.ProposalRefusal when ProposalRefusal.TryRead(message.Body, out ProposalRefusal reply):
-                shard.OneRound.OnRefusal(from, message.Partition, reply);
+                shard.OneRound.OnRefusal(reply.Acceptor ?? from, message.Partition, reply);
                 break;
             case PeerMessageKind.HintReply when HintReply.TryRead(message.Body, out HintReply hint):
                 OnHintReply(from, hint);

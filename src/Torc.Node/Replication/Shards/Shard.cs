@@ -488,6 +488,8 @@ public sealed class Shard
     /// <summary>Sends a request to the given coordinator, or by default to the one that the router chooses.</summary>
     internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, maySendOn: false, coordinator);
 
+    internal void Offer(Request request, ushort proposer) => _routing.Offer(request, proposer);
+
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
         if (View.IsFenced(from))

@@ -31,7 +31,7 @@ internal sealed class HoldClaim(Shard shard)
         {
             _key = new ClaimedKey(request.Partition, request.GateKey);
             _priority = shard.Clock.Stamp(shard.Now, Version.None);
-            _yieldsUntilMicros = shard.Deadline(YieldMsMax);
+            _yieldsUntilMicros = shard.Deadline(shard.View.WithRoundTrips(YieldMsMax, 2));
         }
         shard.Commits.Claims.Add(_key, Claimants.Hold, _priority);
     }

@@ -178,6 +178,7 @@ internal sealed class TransactionGroups
         TransactionSeries series = waiter.Series;
         Version priority = (First ?? waiter).Priority;
         _workspace.Priority = series.IsReadOnly ? KeyClaims.ForReads(priority) : priority;
+        _workspace.IgnoresReadLocks = _shard.View.IsMultiSite && waiter.Aborts == 0 && series.Route is null;
         if (_shard.View is not { Refusal: null, ClockIsTrusted: true } || series.IsAbandoned)
         {
             End(waiter);

@@ -81,6 +81,12 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// </summary>
     public bool IsReading { get; set; }
 
+    /// <summary>
+    /// Between sites, scripts that only read take locks too, and must not queue behind each other. A first attempt
+    /// therefore runs in spite of such locks. If it writes the key, it is aborted within its own site.
+    /// </summary>
+    public bool IgnoresReadLocks { get; set; }
+
     /// <summary>Only such commands have used the rows (<see cref="BatchProposal.ValidatesOnce"/>).</summary>
     public bool HasOnlyReads { get; private set; } = true;
 
@@ -382,6 +388,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
             _sharedKeys.Add(gateKey);
             holder = null;
         }
+        if (IgnoresReadLocks && !IsOnlyReplica && shard.Locks.ExclusiveHolderOf(gateKey) is null)
+            holder = null;
         holder?.IsContended = true;
         if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
             || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))

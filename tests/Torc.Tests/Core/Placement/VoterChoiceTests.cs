@@ -78,4 +78,19 @@ public sealed class VoterChoiceTests
         moved.Voters.ShouldBe([1], "the first node is to hear of its end from others");
         ChangeSteps.Finish(moved).Voters.ShouldBe([1]);
     }
+
+    [Theory]
+    [InlineData("eeewt", 3)]
+    [InlineData("eewwt", 5)]
+    [InlineData("eeeeewwt", 5)]
+    public void A_majority_of_the_voters_survives_the_loss_of_any_of_three_sites(string sites, int count)
+    {
+        NodeInfo[] nodes =
+            [.. SampleCluster.Nodes(sites.Length).Select(node => node with { DataCentre = $"{sites[node.Id]}" })];
+
+        ushort[] voters = VoterChoice.Choose(nodes, []);
+
+        voters.Length.ShouldBe(count);
+        voters.CountBy(voter => sites[voter]).Max(static site => site.Value).ShouldBe(count / 2);
+    }
 }

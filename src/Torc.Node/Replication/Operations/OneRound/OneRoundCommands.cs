@@ -17,11 +17,19 @@ namespace Torc.Node.Replication.Operations.OneRound;
 /// A session lets its writes of a key overlap, because it expects all of them to go to the key's usual coordinator. To
 /// keep their order, a command runs here only if this node has forwarded nothing on its key, and later writes wait
 /// until it has either committed or been forwarded.
+/// <para>
+/// With several sites, only a key's first healthy replica in each site proposes, and the site's other nodes offer it
+/// their commands. That replica also runs the site's updates at local levels. These take no promises, so only its queue
+/// can order them with the proposals.
+/// </para>
 /// </remarks>
 internal sealed class OneRoundCommands(Shard shard)
 {
     /// <summary>With three replicas, the coordinator and any one peer are a majority.</summary>
-    public const int ReplicaCount = 3;
+    private const int ReplicaCount = 3;
+
+    /// <summary>No client sees this error, because the sender turns to the key's usual coordinator.</summary>
+    public const string OfferDeclined = "UNAVAILABLE this replica cannot commit the write in one round; try again";
 
     /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>
     private const int ContendedMs = 1_000;
@@ -46,9 +54,12 @@ internal sealed class OneRoundCommands(Shard shard)
     /// <summary>A scratch buffer for a command's reply.</summary>
     public ByteWriter Reply { get; } = new();
 
+    /// <summary>A scratch buffer for a proposal that is sent in chains.</summary>
+    public PeerBuffer Proposal { get; } = new();
+
     public ProposalRoute RouteOf(ushort partition) => _routes.Of(shard.View, partition);
 
-    /// <summary>Whether the nodes of this cluster run one-round commands.</summary>
+    /// <summary>Whether all replicas run one-round commands, even at local consistency levels.</summary>
     public static bool AreEnabled(ClusterMap map) =>
         map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCentreCount: 1 };
 
@@ -64,16 +75,47 @@ internal sealed class OneRoundCommands(Shard shard)
             shard.Queues.Add(request, WaitReason.Proposal);
             return true;
         }
-        return isUpdate && !request.Spec.Has(CommandFlags.Internal) && TryStart(request);
+        return isUpdate && IsOrdinary(request.Spec) && (TryStart(request) || TryOffer(request));
     }
+
+    /// <summary>Sends a command to this site's proposer, if the usual coordinator is in another site.</summary>
+    private bool TryOffer(Request request)
+    {
+        if (shard.View is not { IsMultiSite: true, Refusal: null } || !request.RequestId.IsNone || !Qualifies(request)
+            || shard.Gate.HolderOf(request.GateKey) is not null || shard.Operations.IsFull
+            || !HasSmallArguments(request) || !RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
+            return false;
+        int proposer = SiteProposerOf(request.Partition);
+        if (proposer == Router.None || proposer == shard.View.Self || request.Coordinator == proposer
+            || request.Coordinator == shard.View.Self)
+            return false;
+        shard.Offer(request, (ushort)proposer);
+        return true;
+    }
+
+    private bool IsOrdinary(CommandSpec spec) =>
+        !spec.Has(CommandFlags.Internal) || (shard.View.IsMultiSite && spec.Has(CommandTraits.OrdinaryStep));
+
+    private int SiteProposerOf(ushort partition) =>
+        Router.FirstInSiteOf(shard.View.Self, shard.View, partition, shard.IsInSync(partition));
+
+    private bool HasSmallArguments(Request request) => request.Arguments.ArgumentBytes <= RowBytesMax
+        || (shard.View.IsMultiSite && RowBytesMax > 0 && request.Arguments.ArgumentBytes <= shard.RecordBytesMax / 2);
 
     /// <summary>Starts a read-modify-write, if nothing else is running on its key and one round can commit it.</summary>
     /// <remarks>A request that has an ID may have been applied, and only a quorum can tell.</remarks>
     public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
 
-    /// <summary>Starts a forwarded command, which falls back at once unless its row is small and in memory.</summary>
-    public bool TryStartForwarded(Request request) =>
-        IsFirstFromNonReplica(request) && !request.Attempt.IsPastOneRound && TryBegin(request);
+    /// <summary>Starts a forwarded command, or declines an offer. Returns false if the caller must run it.</summary>
+    public bool TryTakeForwarded(Request request)
+    {
+        if (IsFirstAttempt(request) && !request.Attempt.IsPastOneRound && TryBegin(request))
+            return true;
+        if (!request.Attempt.IsOffer)
+            return false;
+        shard.Replies.Error(request, OfferDeclined, refused: true);
+        return true;
+    }
 
     /// <summary>
     /// Whether a forwarded command can be proposed, whatever the size of its row. The general protocol asks this after
@@ -86,24 +128,33 @@ internal sealed class OneRoundCommands(Shard shard)
         && shard.Promises.Of(holder.RecordKey).IsNone
         && CanProposeForwarded(holder.Request);
 
-    public bool CanProposeForwarded(Request request) => IsFirstFromNonReplica(request) && IsEligible(request);
+    public bool CanProposeForwarded(Request request) => IsFirstAttempt(request) && IsEligible(request);
 
     /// <summary>
     /// Whether this is a command's first attempt. Its sender must have no earlier command on the key in flight, whose
-    /// reply this one could overtake. A replica forwards only the commands that do not suit one round.
+    /// reply this one could overtake.
     /// </summary>
-    private bool IsFirstFromNonReplica(Request request) =>
+    private bool IsFirstAttempt(Request request) =>
         shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
         && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
-        && !request.Spec.Has(CommandFlags.Internal)
-        && !map.IsReplica(request.Partition, request.OriginNode)
+        && IsOrdinary(request.Spec)
+        && !HasOtherProposer(map, request)
         && request.Attempt.FirstUnsettled >= request.RequestId.Number
-        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs) < ForwardedAgeMsMax;
+        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)
+            < shard.View.WithRoundTrips(ForwardedAgeMsMax, 1);
+
+    /// <summary>Such a sender forwards only the commands that do not suit one round.</summary>
+    private bool HasOtherProposer(ClusterMap map, Request request)
+    {
+        if (!shard.View.IsMultiSite)
+            return map.IsReplica(request.Partition, request.OriginNode);
+        int proposer = Router.FirstInSiteOf(request.OriginNode, shard.View, request.Partition, selfComplete: true);
+        return proposer != Router.None && proposer != shard.View.Self;
+    }
 
     private bool TryBegin(Request request)
     {
-        if (shard.Gate.HolderOf(request.GateKey) is not null || request.Arguments.ArgumentBytes > RowBytesMax
-            || !IsEligible(request))
+        if (shard.Gate.HolderOf(request.GateKey) is not null || !HasSmallArguments(request) || !IsEligible(request))
             return false;
         Begin(request, read: null);
         return true;
@@ -132,14 +183,17 @@ internal sealed class OneRoundCommands(Shard shard)
         && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
         && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));
 
+    public void MarkContended(ulong gateKey) =>
+        _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
+
     /// <summary>Passes a refusal to its operation, or sends the row if the command has already committed.</summary>
     public void OnRefusal(ushort from, ushort partition, in ProposalRefusal refusal)
     {
         if (partition >= shard.ClusterPartitionCount)
             return;
         var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
-        ulong gateKey = Promises.GateOf(key);
-        _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
+        if (!shard.View.IsMultiSite) // a distant usual coordinator is worth its cost only after a proposal has failed
+            MarkContended(Promises.GateOf(key));
         if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
         {
             operation.OnRefusal(from);
@@ -178,18 +232,22 @@ internal sealed class OneRoundCommands(Shard shard)
         }
     }
 
-    private bool IsEligible(Request request) =>
-        shard.View.Map is { } map && AreEnabled(map)
+    public bool IsEligible(Request request) => Qualifies(request) && CanCoordinate(shard.View.Map!, request.Partition);
+
+    private bool Qualifies(Request request) =>
+        (shard.View.IsMultiSite
+            ? !request.IsLocal && request.WriteLevel != ConsistencyLevel.EachQuorum
+            : shard.View.Map is { } map && AreEnabled(map))
         && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
-        && CanCoordinate(map, request.Partition)
         && !IsContended(request.GateKey)
         && !shard.Operations.HasForwardOn(request.GateKey);
 
     private bool CanCoordinate(ClusterMap map, ushort partition) =>
         !map.IsPending(partition)
-        && map.ReplicasOf(partition).Length == ReplicaCount
-        && map.IsReplica(partition, shard.View.Self)
+        && (shard.View.IsMultiSite
+            ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
+            : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
         && shard.View.ClockIsTrusted
         && shard.View.ReluctanceOf(shard.View.Self) == 0
         && !shard.IsStorageFull()

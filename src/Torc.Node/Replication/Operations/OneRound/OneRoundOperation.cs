@@ -18,6 +18,9 @@
 // retry it elsewhere. Every attempt writes a version above the ID, so a base below the ID cannot include a retry.
 // If its row is large or on disk, ReadModifyWriteOperation loads the row first, and hands the command over unless it
 // can skip its read. The change of a large row is proposed as an edit (ProposedEdit).
+//
+// With several sites, any number of replicas and any size of row qualify. Proposals collect the missing promises on
+// their way (ChainedProposals), and the replicas that have only promised get the row in step 3.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
@@ -43,8 +46,6 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     /// <summary>An upper bound on what a record takes besides its key and row.</summary>
     private const int RecordOverheadBytes = 64;
 
-    private const int Majority = 2;
-
     private PendingResult _result;
     private ProposedEdit? _edit; // if set, the result has only the header of the new row
     private List<ParkedMessage>? _deferredPromises;
@@ -53,8 +54,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private Version _version;
     private ReplicaSet _outstanding, _accepted, _refused;
     private KeyEventList _events;
-    private long _patientUntilMicros;
-    private int _local; // this node's index among the replicas
+    private long _sinceMicros; // when the command started, and later when it was proposed
+    private ProposalRoute _route;
     private int _reservedBytes;
     private WriteStatistics _statistics;
     private bool _isForwarded;
@@ -76,7 +77,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         /// <summary>The row has been proposed, and is not stored here yet.</summary>
         Proposing,
 
-        /// <summary>A majority has the row. The second peer's answer would save waiting for the local sync.</summary>
+        /// <summary>A peer and this node have the row. Further answers are needed, or worth waiting for.</summary>
         Stored,
 
         /// <summary>The command goes to the usual coordinator as soon as it has released the key.</summary>
@@ -88,7 +89,19 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     protected override bool IsUnstarted => false;
 
-    private bool IsPatient => Shard.Now.MonotonicMicros < _patientUntilMicros;
+    private int Majority => _route.Majority;
+
+    private bool IsPatient => _sinceMicros > Shard.Deadline(-Shard.View.WithRoundTrips(PatienceMs, 2));
+
+    private bool MayKeepLoading => (IsPatient || !Shard.View.IsMultiSite)
+        && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
+
+    /// <summary>One silent node can hold up all chains, although the other replicas are a majority.</summary>
+    private bool MayHaveLostChains => _route.IsChained && !IsParked
+        && (Shard.View.HasStalledPeer || _sinceMicros < Shard.Deadline(-Shard.Options.OperationTimeoutMs / 2));
+
+    /// <summary>Waiting for this site's replicas costs little, and lets reads at a local level see the write.</summary>
+    private bool AwaitsNearFollower => !_outstanding.And(_route.Followers).And(_route.Near).IsEmpty && IsPatient;
 
     /// <summary>One peer has refused, or has accepted a row that this replica could no longer store.</summary>
     private bool NeedsSilentPeer => !IsParked && !_outstanding.IsEmpty && !(_refused.IsEmpty && _accepted.IsEmpty);
@@ -133,20 +146,28 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         _outstanding = _accepted = _refused = ReplicaSet.Empty;
         _isInDoubt = _wasOverwritten = false;
         _isForwarded = !Request.RequestId.IsNone;
-        _takesAnySize = _isForwarded && Request.Attempt.IsPastOneRound;
+        _takesAnySize = Shard.View.IsMultiSite || (_isForwarded && Request.Attempt.IsPastOneRound);
+        _sinceMicros = Shard.Now.MonotonicMicros;
     }
 
     protected override void OnStart()
     {
-        (ReplicaSet peers, _local) = Shard.OneRound.RouteOf(Request.Partition);
+        _route = Shard.OneRound.RouteOf(Request.Partition);
+        bool lacksChunks = false;
         ColdRead? cold = null;
-        if (!peers.IsEmpty && Shard.OneRound.IsOpen(RecordKey) && TryPromise(out cold))
+        if (!_route.Peers.IsEmpty && Shard.OneRound.IsOpen(RecordKey) && TryPromise(out cold))
         {
-            if (TryReadBase(out RowView basis, out cold) && TryRun(basis, peers))
+            if (!TryReadBase(out RowView basis, out cold))
+                lacksChunks = Shard.View.IsMultiSite && basis.Large is not null && Shard.Chunks.Lacks(Request, basis);
+            else if (TryRun(basis))
                 return;
             Shard.Promises.Withdraw(GateKey, _version);
         }
-        if (cold is null || !_takesAnySize)
+        if (lacksChunks)
+        {
+            Shard.Chunks.Load(RecordKey);
+        }
+        else if (cold is null || !_takesAnySize)
         {
             FallBack();
             return;
@@ -184,7 +205,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private bool Fits(in RowView row) => row.Large is null && Request.Key.Length + row.Length
         <= (_takesAnySize ? Shard.RecordBytesMax - RecordOverheadBytes : Shard.OneRound.RowBytesMax);
 
-    private bool TryRun(in RowView basis, ReplicaSet peers)
+    private bool TryRun(in RowView basis)
     {
         ByteWriter row = Shard.OneRound.Row, reply = Shard.OneRound.Reply;
         Shard.Delta.Clear();
@@ -222,7 +243,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (!Fits(proposed) || !TryReserveSpace(addsKey: basis.IsDeleted))
             return false;
         ulong watermark = Shard.GcWatermarks.InEffect(Request.Partition);
-        Propose(proposed, new ProposalBase(basis.MaxVersion, basis.IsDeleted, watermark), peers);
+        Propose(proposed, new ProposalBase(basis.MaxVersion, basis.IsDeleted, watermark));
         return true;
     }
 
@@ -247,20 +268,25 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         return true;
     }
 
-    private void Propose(in RowView proposed, in ProposalBase basis, ReplicaSet peers)
+    private void Propose(in RowView proposed, in ProposalBase basis)
     {
         Check.That(_phase == Phase.Idle && !Request.RequestId.IsNone); // a retry must be able to find this attempt
         Shard.Gate.Acquire(this);
         Register();
         _phase = Phase.Proposing;
-        _outstanding = peers;
-        _patientUntilMicros = Shard.Deadline(PatienceMs);
+        _outstanding = _route.Peers;
+        _sinceMicros = Shard.Now.MonotonicMicros;
         Shard.TraceStamped(Request, _version, _version);
         // The local promise counts toward the majority, so it must survive a restart before a peer relies on it.
         bool isPromiseSafe = Shard.IsLogSafe(Shard.Promises.EndOffset);
+        if (_route.IsChained)
+        {
+            SendChains(proposed, basis, isPromiseSafe);
+            return;
+        }
         ReadOnlySpan<ushort> replicas = Replicas;
         ReadOnlySpan<byte> message = default;
-        foreach (int peer in peers)
+        foreach (int peer in _route.Peers)
         {
             PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.Gated(replicas[peer]);
             if (_edit is not null)
@@ -270,6 +296,40 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             else
                 to.Add(message);
             message = to.LastMessage;
+        }
+    }
+
+    private void SendChains(in RowView proposed, in ProposalBase basis, bool isPromiseSafe)
+    {
+        PeerBuffer encoded = Shard.OneRound.Proposal;
+        if (_edit is not null)
+            _edit.WriteProposal(encoded, RecordKey, Id);
+        else
+            ProposalMessage.WriteTo(encoded, Request.Partition, Id, Request.Keyspace, Request.Key, proposed, basis);
+        Check.That(new PeerMessageReader(encoded.LastMessage).TryRead(out PeerMessage proposal));
+        Span<ushort> chain = stackalloc ushort[Majority];
+        foreach (int peer in _route.Peers)
+        {
+            Check.That(_route.TryGetChain(Map, Request.Partition, peer, chain));
+            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(chain[1]) : Shard.Outbox.Gated(chain[1]);
+            ProposalChain.Write(to, chain, proposal);
+        }
+        encoded.Clear();
+    }
+
+    /// <summary>An acceptance proves that a majority has promised, so any replica may now store the row.</summary>
+    private void SendToFollowers()
+    {
+        foreach (int peer in _route.Followers)
+        {
+            if (!Shard.View.IsUp(Replicas[peer]))
+                continue;
+            _outstanding = _outstanding.With(peer);
+            PeerBuffer to = Shard.Outbox.Immediate(Replicas[peer]);
+            if (_edit is not null)
+                _edit.WriteAccepted(to, RecordKey, Id);
+            else
+                WriteMessage.Write(to, Request.Partition, Id, Request.Keyspace, Request.Key, _version, _result.Row);
         }
     }
 
@@ -319,7 +379,15 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         {
             _isInDoubt = true;
             if (reply is { Status: WriteStatus.Applied, Complete: true })
+            {
+                if (_route.IsChained && _accepted.IsEmpty)
+                    SendToFollowers();
                 _accepted = _accepted.With(peer);
+            }
+            else if (reply.Status == WriteStatus.NeedsWhole)
+            {
+                _refused = _refused.With(peer);
+            }
             Decide();
         }
     }
@@ -338,11 +406,25 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         {
             _read!.OnPeerDown(node);
         }
-        else if (TryTakeAnswer(node, out _))
+        else if (AnswersThatNeed(node) is { IsEmpty: false } lost)
         {
+            _outstanding = _outstanding.Except(lost);
             _isInDoubt = true;
             Decide();
         }
+    }
+
+    private ReplicaSet AnswersThatNeed(ushort node)
+    {
+        ReplicaSet peers = ReplicaSet.Empty;
+        Span<ushort> chain = stackalloc ushort[Majority];
+        foreach (int peer in _outstanding)
+        {
+            if (Replicas[peer] == node
+                || (_route.TryGetChain(Map, Request.Partition, peer, chain) && chain.Contains(node)))
+                peers = peers.With(peer);
+        }
+        return peers;
     }
 
     private bool TryTakeAnswer(ushort from, out int peer)
@@ -358,11 +440,11 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         if (_phase == Phase.Confirming)
             _read!.OnTick();
-        else if (_phase == Phase.Loading && !Shard.OneRound.CanProposeForwarded(Request))
+        else if (_phase == Phase.Loading && !MayKeepLoading)
             FallBack();
-        else if (_phase == Phase.Stored)
+        else if (_phase == Phase.Stored && _accepted.Count >= Majority && !AwaitsNearFollower)
             Commit();
-        else if (!IsPatient && NeedsSilentPeer)
+        else if (!IsPatient && (NeedsSilentPeer || MayHaveLostChains))
             FallBack();
         else if (!IsPatient)
             ResumePromises();
@@ -370,7 +452,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     public override void OnTimeout()
     {
-        if (_phase == Phase.Stored)
+        if (_phase == Phase.Stored && _accepted.Count >= Majority)
             Commit();
         else if (_phase == Phase.Confirming)
             AnswerTimeout("quorum read before the write", _read!.Answered, Majority);
@@ -386,7 +468,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             return;
         }
         _phase = Phase.Idle;
-        if (Shard.OneRound.CanProposeForwarded(Request))
+        if (MayKeepLoading)
             OnStart();
         else
             FallBack();
@@ -407,7 +489,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             if (_outstanding.IsEmpty)
                 FallBack();
         }
-        else if (Shard.WaitsForSync && IsSecondPeerDue())
+        else if (_route.IsChained ? _phase == Phase.Stored && AwaitsNearFollower : IsSecondPeerDue())
         {
             ResumePromises();
         }
@@ -417,13 +499,13 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         }
     }
 
-    private bool IsSecondPeerDue() =>
-        !_outstanding.IsEmpty && Shard.View.ReluctanceOf(Replicas[_outstanding.First]) == 0;
+    private bool IsSecondPeerDue() => Shard.WaitsForSync && _route.Near.Contains(_outstanding.First)
+        && Shard.View.ReluctanceOf(Replicas[_outstanding.First]) == 0;
 
     /// <summary>Stores the row, and counts this replica unless a newer promise or a transaction came first.</summary>
     private void Store()
     {
-        Check.That(!_accepted.Without(_local).IsEmpty); // the base may be stale until a peer has accepted
+        Check.That(!_accepted.Without(_route.Local).IsEmpty); // the base may be stale until a peer has accepted
         Shard.Rows.Author = Request.Author;
         Shard.Store.Space.IsSpending = true;
         ApplyResult applied = _edit?.Apply(Shard, RecordKey, CompletedRead)
@@ -439,21 +521,22 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (!counts || !Shard.IsInSync(Request.Partition))
             return;
         RememberObserved();
-        _accepted = _accepted.With(_local);
+        _accepted = _accepted.With(_route.Local);
         _phase = Phase.Stored;
     }
 
     private void Commit()
     {
         Check.That(_accepted.Count >= Majority);
-        ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(_local);
+        int replicas = Replicas.Length;
+        ReplicaSet peers = ReplicaSet.FirstOf(replicas).Without(_route.Local);
         foreach (int peer in peers.Except(_accepted).Except(_outstanding))
             SendCommitted(peer);
-        int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
-        long ageMicros = Shard.Deadline(PatienceMs) - _patientUntilMicros;
+        int required = Levels.Required(Request.WriteLevel, replicas);
+        long ageMicros = Shard.Now.MonotonicMicros - _sinceMicros;
         Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
         Shard.Notify(Request, _events);
-        Reply(isReady: _accepted.Without(_local).Count == Majority);
+        Reply(isReady: _accepted.Without(_route.Local).Count >= Majority);
     }
 
     /// <summary>A peer that has refused an edit may lack its base. Large rows get no hints.</summary>
@@ -465,7 +548,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         else if (Shard.View.IsUp(node) && _refused.Contains(peer))
             Shard.OneRound.SendStored(node, RecordKey, _version);
         else if (Shard.View.IsUp(node))
-            _edit.WriteCommitted(Shard.Outbox.Immediate(node), RecordKey);
+            _edit.WriteAccepted(Shard.Outbox.Immediate(node), RecordKey, HintMessage.NoOperation);
     }
 
     /// <summary>Ends the command. A ready reply does not wait for the local log.</summary>
@@ -480,6 +563,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private void FallBack()
     {
+        if (!_refused.IsEmpty && Shard.View.IsMultiSite)
+            Shard.OneRound.MarkContended(GateKey);
         if (_isForwarded)
         {
             FallBackHere();
@@ -508,6 +593,12 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (_wasOverwritten && !request.MayBeApplied
             && RowChanges.TryFind(ProposedRow().Changes, request.RequestId, out ReadOnlySpan<byte> recorded))
             Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
+        if (request.Attempt.IsOffer)
+        {
+            _phase = Phase.Idle;
+            Refuse(OneRoundCommands.OfferDeclined);
+            return;
+        }
         bool heldKey = HoldsKey;
         request.Attempt.IsPastOneRound |= heldKey;
         _phase = Phase.Idle;

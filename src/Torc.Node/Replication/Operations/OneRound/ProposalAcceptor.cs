@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -15,7 +16,8 @@ namespace Torc.Node.Replication.Operations.OneRound;
 /// <remarks>
 /// A proposal that would have to wait for a lock or for log space is refused. It may wait for one disk read, but is
 /// refused if its coordinator goes down in the meantime. The coordinator's promise is known only to the coordinator, so
-/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk.
+/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk. On the same
+/// condition, a proposal from another site waits for the lock of a batch from that site.
 /// </remarks>
 internal static class ProposalAcceptor
 {
@@ -56,13 +58,28 @@ internal static class ProposalAcceptor
         return true;
     }
 
-    private static bool IsUserKey(Shard shard, byte keyspace, ushort partition) =>
+    /// <summary>The part whose lock a proposal should wait for. Null if there is none, or for other messages.</summary>
+    public static PreparedPart? OvertakenPartOf(Shard shard, ushort from, PeerMessage message)
+    {
+        if (message.Kind == PeerMessageKind.ProposalChain && ProposalChain.TryRead(message, out ProposalChain chain))
+            return OvertakenPartOf(shard, chain.Coordinator, chain.Proposal);
+        if (!shard.View.IsMultiSite || message.Kind is not (PeerMessageKind.Proposal or PeerMessageKind.EditProposal)
+            || !ChainedProposals.TryRead(message, out ChainedProposals.Header header))
+            return null;
+        shard.Clock.Observe(header.Version);
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateOf(header.Key));
+        return holder is not null && shard.View.IsUp(from) && shard.View.ShareRemoteSite(holder.Batch.Node, from)
+            ? holder
+            : null;
+    }
+
+    public static bool IsUserKey(Shard shard, byte keyspace, ushort partition) =>
         keyspace < KeyspaceSettings.UserKeyspacesMax && partition < shard.ClusterPartitionCount;
 
     private static bool IsOrphaned(Shard shard, ushort from, Version version, ColdRead? finished) =>
-        finished is not null && shard.InDoubt.WasDownSince(from, version);
+        (finished is not null || shard.View.IsMultiSite) && shard.InDoubt.WasDownSince(from, version);
 
-    private static bool TryWaitForDisk(
+    public static bool TryWaitForDisk(
         Shard shard, ushort from, in PeerMessage message, ColdRead? finished, ColdRead? cold) =>
         cold is not null && finished is null && shard.View.Map!.Level >= ClusterLevel.ForwardedProposals
         && shard.View.IsUp(from) && shard.Replicas.TryPark(from, message, cold);
@@ -86,7 +103,7 @@ internal static class ProposalAcceptor
     /// disturb a command or a lock that has the promises of a majority. A version that tombstone collection has closed
     /// is refused, because it may have been on no replica when the replicas pulled from each other.
     /// </summary>
-    private static bool CanPromise(Shard shard, in RecordKey key, Version version, Version basis) =>
+    public static bool CanPromise(Shard shard, in RecordKey key, Version version, Version basis) =>
         shard.OneRound.IsOpen(key)
         && shard.Promises.IsFree(key, basis, version)
         && version.Stamp > shard.GcWatermarks.Of(key.Partition).Closed;

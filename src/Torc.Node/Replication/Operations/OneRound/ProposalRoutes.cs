@@ -5,9 +5,45 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Node.Replication.Operations.OneRound;
 
 /// <summary>Who takes part in this node's one-round commands on a partition.</summary>
-/// <param name="Peers">The peers that get the proposal. Empty if this node cannot propose.</param>
+/// <param name="Peers">The peers that are asked to accept the proposal. Empty if this node cannot propose.</param>
 /// <param name="Local">This node's index among the replicas.</param>
-internal readonly record struct ProposalRoute(ReplicaSet Peers, int Local);
+/// <param name="Majority">The number of replicas that must promise, and that must store the row.</param>
+/// <param name="Usable">The peers that are up, in sync and not stalled.</param>
+/// <param name="Near">Those of them that are in this node's site.</param>
+internal readonly record struct ProposalRoute(
+    ReplicaSet Peers, byte Local, byte Majority, ReplicaSet Usable, ReplicaSet Near)
+{
+    /// <summary>The coordinator and the acceptor.</summary>
+    public const int ChainEnds = 2;
+
+    /// <summary>Whether proposals travel in chains (<see cref="ChainedProposals"/>).</summary>
+    public bool IsChained => Majority > ChainEnds;
+
+    /// <summary>The peers that get the row as an ordinary write, as soon as another has accepted it.</summary>
+    public ReplicaSet Followers => Usable.Except(Peers);
+
+    /// <summary>
+    /// Fills a chain of <see cref="Majority"/> nodes. Returns false if the sites of its ends have too few replicas.
+    /// </summary>
+    public bool TryGetChain(ClusterMap map, ushort partition, int acceptor, Span<ushort> chain)
+    {
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
+        chain[0] = replicas[Local];
+        chain[^1] = replicas[acceptor];
+        int count = 1, site = map.DataCentreOf(replicas[acceptor]);
+        foreach (int peer in Near.Without(acceptor))
+        {
+            if (count < chain.Length - 1)
+                chain[count++] = replicas[peer];
+        }
+        foreach (int peer in Usable.Except(Near).Without(acceptor))
+        {
+            if (count < chain.Length - 1 && map.DataCentreOf(replicas[peer]) == site)
+                chain[count++] = replicas[peer];
+        }
+        return count == chain.Length - 1;
+    }
+}
 
 /// <summary>Caches each partition's <see cref="ProposalRoute"/>, which depends only on the cluster view.</summary>
 internal sealed class ProposalRoutes(int partitions)
@@ -37,14 +73,24 @@ internal sealed class ProposalRoutes(int partitions)
         if (view.Map is not { } map || !map.IsReplica(partition, view.Self))
             return default;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        ReplicaSet peers = ReplicaSet.Empty;
+        ReplicaSet peers = ReplicaSet.Empty, near = ReplicaSet.Empty;
         for (int replica = 0; replica < replicas.Length; replica++)
         {
             ushort node = replicas[replica];
             bool counts = JointRules.Counts(map, partition, node, view.IsPeerComplete(node, partition));
             if (node != view.Self && counts && view.IsUp(node) && !view.IsStalled(node))
                 peers = peers.With(replica);
+            if (map.DataCentreOf(node) == map.DataCentreOf(view.Self))
+                near = near.With(replica);
         }
-        return new ProposalRoute(peers, replicas.IndexOf(view.Self));
+        int majority = view.IsMultiSite ? (replicas.Length / 2) + 1 : ProposalRoute.ChainEnds;
+        var route = new ProposalRoute(peers, (byte)replicas.IndexOf(view.Self), (byte)majority, peers, near.And(peers));
+        Span<ushort> chain = stackalloc ushort[majority];
+        foreach (int peer in peers)
+        {
+            if (!route.TryGetChain(map, partition, peer, chain))
+                route = route with { Peers = route.Peers.Without(peer) };
+        }
+        return route;
     }
 }

@@ -21,9 +21,9 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
     public void WriteProposal(PeerBuffer to, in RecordKey key, ulong operation) =>
         Write(to, key, operation, PeerMessageKind.EditProposal);
 
-    /// <summary>Writes an ordinary edit, for a replica that was not asked. No answer is expected.</summary>
-    public void WriteCommitted(PeerBuffer to, in RecordKey key) =>
-        Write(to, key, HintMessage.NoOperation, PeerMessageKind.Edit);
+    /// <summary>Writes an ordinary edit, for a replica that was not asked to accept the proposal.</summary>
+    public void WriteAccepted(PeerBuffer to, in RecordKey key, ulong operation) =>
+        Write(to, key, operation, PeerMessageKind.Edit);
 
     public ApplyResult Apply(Shard shard, in RecordKey key, ColdRead? finished) =>
         Apply(shard, key, EditMessage.OfLargeRow(version, _difference, basis, _checksum), finished);

@@ -42,6 +42,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>After this many attempts in a row, the operation waits for the next tick.</summary>
     private const int AttemptsAtOnceMax = 2;
 
+    /// <summary>A rival needs so many round trips for its promises, a newer row and its write.</summary>
+    private const int RivalRoundTrips = 3;
+
     /// <summary>
     /// Longer replies are not recorded in the row, so a retry of such a command cannot return its result.
     /// </summary>
@@ -60,6 +63,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
     private int _attempts;
+    private long _yieldsUntilMicros;
 
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
     private enum EarlierOutcome
@@ -136,6 +140,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _batch.Forget();
         _edit = null;
         _maySkipRead = true;
+        _yieldsUntilMicros = 0;
         _attempts = 0;
     }
 
@@ -351,6 +356,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         VersionLowerBound = Version.Max(VersionLowerBound, above);
         Shard.Clock.Observe(above);
+        // Between sites, a retry is always in time to preempt the rival, so neither would ever finish. An update's
+        // first preemption is usually by an old promise, whose write will never come.
+        bool hasRival = !above.IsNone && above.Actor.NodeId != Shard.View.Self;
+        if (hasRival && !Request.HasLocalOrder && (IsRead || _attempts > 0))
+            _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
         LeaveAttempt();
         if (!MayCoordinate)
             OnMovedAway();
@@ -426,6 +436,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (!TryRead(finished, out RowView row, out _) || TryKeepTotals(row))
             return;
+        if (Shard.Now.MonotonicMicros < _yieldsUntilMicros && row.MaxVersion < VersionLowerBound)
+        {
+            Park(null); // until the rival's write arrives
+            return;
+        }
         if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
             _earlier = EarlierOutcome.Unknown;
         if (!IsNew

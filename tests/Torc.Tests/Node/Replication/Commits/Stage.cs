@@ -23,13 +23,14 @@ internal sealed class Stage
     private readonly Defect _defect;
     private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
 
-    public Stage(int[] nodes, Defect defect = Defect.None, bool hasDisks = false)
+    public Stage(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1)
     {
         _nodes = nodes;
         _defect = defect;
         StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
         Cluster = new LoopCluster(
-            nodes.Length, partitions: 4, shards: 1, storage: storage, copies: nodes.Length == 5 ? 5 : 3);
+            nodes.Length, partitions: 4, shards: 1, storage: storage, dataCentres: sites,
+            factor: nodes.Length == 5 ? 5 : 3);
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
         foreach (string key in (string[])["a", "b", "c"])
             Call(0, $"SET {key} 0").ShouldBe("+OK");

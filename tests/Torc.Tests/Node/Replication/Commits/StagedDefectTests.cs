@@ -67,7 +67,7 @@ public sealed class StagedDefectTests
 
     public static TheoryData<Defect> Defects => [.. Schedules.Keys];
 
-    internal static bool Covers(Defect defect) => Schedules.ContainsKey(defect);
+    internal static bool Covers(Defect defect) => Schedules.ContainsKey(defect) || Sites.SiteDefectTests.Covers(defect);
 
     [Theory]
     [MemberData(nameof(Defects))]

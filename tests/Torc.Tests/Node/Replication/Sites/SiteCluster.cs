@@ -1,0 +1,66 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Rows;
+using Torc.Simulator.Network;
+using Torc.Storage;
+
+namespace Torc.Tests.Node.Replication.Sites;
+
+/// <summary>A cluster whose messages take time only between sites. Node i is in site i mod their number.</summary>
+internal sealed class SiteCluster
+{
+    private const int TickMs = 20, ReplyMsMax = 5_000;
+
+    private readonly SiteDistances _distances;
+
+    public SiteCluster(string layout, int nodes, int shards, bool isDurable = false)
+    {
+        List<DataCentreReplicas> replicas =
+            [.. layout.Split('+').Select(static (count, site) => new DataCentreReplicas($"dc{site}", count[0] - '0'))];
+        _distances = new SiteDistances(replicas.Count, 80_000, 120_000, 160_000);
+        var storage = new StorageOptions
+        {
+            SegmentBytes = 1 << 20,
+            Mode = isDurable ? StorageMode.Log : StorageMode.Memory,
+            Durability = Durability.Always,
+            LargeRows = new LargeCollections(1_000),
+        };
+        Loop = new LoopCluster(
+            nodes, shards: shards, dataCentres: replicas.Count, storage: storage,
+            factor: ReplicationFactor.Of(replicas, out _))
+        {
+            Distances = _distances,
+        };
+        Nodes = [.. Enumerable.Range(0, nodes).Select(index => Loop[index])];
+        Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
+    }
+
+    public LoopCluster Loop { get; }
+
+    public LoopNode[] Nodes { get; }
+
+    public int SiteOf(LoopNode node) => node.Index % _distances.Count;
+
+    /// <summary>Returns the replies, and their time in round trips to the nearest site that is linked.</summary>
+    public (string Replies, double RoundTrips) Call(LoopNode node, params string[] commands)
+    {
+        node.SendTogether(commands);
+        int elapsedMs = AwaitReplies(node);
+        long oneWayMicros = Nodes
+            .Where(other => SiteOf(other) != SiteOf(node) && Loop.AreLinked(node.Index, other.Index))
+            .Min(other => _distances.OneWayMicros(node.Index, other.Index));
+        return (node.TakeOutput(), elapsedMs * 1_000.0 / (2 * oneWayMicros));
+    }
+
+    /// <summary>Returns the milliseconds that have passed.</summary>
+    public int AwaitReplies(params LoopNode[] nodes)
+    {
+        Loop.Run();
+        int elapsedMs = 0;
+        for (; !nodes.All(static node => node.IsAtRest); elapsedMs += TickMs)
+        {
+            elapsedMs.ShouldBeLessThan(ReplyMsMax);
+            Loop.Elapse(TickMs);
+        }
+        return elapsedMs;
+    }
+}
