@@ -204,9 +204,6 @@ internal sealed class CatchUp(Shard shard)
         FinishLoggedExchanges();
     }
 
-    /// <summary>
-    /// A copy counts from when nothing of what it pulled can be lost again: others rely on that, and may drop theirs.
-    /// </summary>
     private int ScaleAfter(ushort partition)
     {
         int scale = Math.Min(Map.PartitionScale, ScaleMax);
@@ -216,6 +213,9 @@ internal sealed class CatchUp(Shard shard)
         return bytes <= SmallPartitionBytes ? scale : 1;
     }
 
+    /// <summary>
+    /// A copy counts from when nothing of what it pulled can be lost again: others rely on that, and may drop theirs.
+    /// </summary>
     private void FinishLoggedExchanges()
     {
         if (_awaitingLog.Count == 0)
