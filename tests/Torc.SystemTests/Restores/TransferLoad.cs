@@ -10,7 +10,7 @@ internal sealed class TransferLoad : IDisposable
     private const int PauseMs = 5;
 
     /// <summary>Fills segments, so that compaction runs during the test.</summary>
-    private static readonly string Memo = new('m', 1_000);
+    private static readonly string Memo = new('m', 3_000);
 
     private readonly Thread[] _threads;
     private volatile bool _isStopped;

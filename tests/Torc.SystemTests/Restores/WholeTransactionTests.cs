@@ -96,7 +96,7 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
 
     private void BackUpDuring(TransferLoad load, TorcNode node)
     {
-        int goal = load.Committed + (IsNightly ? 1_000 : 100);
+        int goal = load.Committed + (IsNightly ? 500 : 100);
         string id = node.Backup("TAKE").Text;
         node.Await(id);
         _sources.Add($"--backup={id}");
