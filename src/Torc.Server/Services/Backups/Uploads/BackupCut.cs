@@ -44,6 +44,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         Volatile.Write(ref _earliestMs, cutMs);
         if (start[0].Map.Nodes.Count > 1)
             cutMs = Math.Max(cutMs, await AgreedMs(folder, whileWaiting) ?? 0);
+        await Task.Delay(2, folder.Cancelled); // so that the cut does not push the time ahead of every wall clock
 
         // From here on no turn gets an earlier time.
         bool isCausal = logs.Clock.Observe(cutMs) >= cutMs;
