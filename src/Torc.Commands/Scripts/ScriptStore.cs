@@ -17,7 +17,8 @@ internal static class ScriptStore
     public static ReadOnlySpan<byte> Functions => "functions"u8;
 
     /// <summary>Issues a command about one of them; returns its number.</summary>
-    public static int Issue(PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments) =>
+    public static int Issue(
+        PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments) =>
         Issue(context, ConsistencyLevel.Quorum, command, key, arguments);
 
     public static bool IsReadLocally(PlanContext context) =>

@@ -229,7 +229,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         if (Completes)
             Shard.GcWatermarks.ObservePeer(partition, Math.Max(PeerWatermarkMax, _peerWatermark));
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), PeerWatermarkMax);
-        if (exchange.PeerRoots(isInSync, roots, new ExchangeWatermarks(own, _peerProven, Completes ? _peerWatermark : 0)))
+        var watermarks = new ExchangeWatermarks(own, _peerProven, Completes ? _peerWatermark : 0);
+        if (exchange.PeerRoots(isInSync, roots, watermarks))
             Advance();
         else
             StartOver();

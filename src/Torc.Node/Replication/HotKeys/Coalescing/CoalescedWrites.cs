@@ -197,7 +197,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         ClusterMap map = Shard.View.Map!;
         if (Shard.View.Refusal is not null)
             return Router.None;
-        int first = Router.Coordinator(Shard.View, CommandKind.ReadModifyWrite, change.Partition, Shard.CanServe(change), change.IsLocal);
+        int first = Router.Coordinator(
+            Shard.View, CommandKind.ReadModifyWrite, change.Partition, Shard.CanServe(change), change.IsLocal);
         return first == Router.None || Shard.IsRemote(map, (ushort)first) ? Router.None : first;
     }
 

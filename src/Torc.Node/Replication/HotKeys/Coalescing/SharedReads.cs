@@ -123,7 +123,9 @@ internal sealed class SharedReads(CoalescedKey key)
     }
 
     private void Spread(Request request, ulong choice) =>
-        Shard.Route(request, Shard.View.Refusal is null ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.IsLocal, choice) : Router.None);
+        Shard.Route(request, Shard.View.Refusal is null
+            ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.IsLocal, choice)
+            : Router.None);
 
     private void Answer(ReadRound round)
     {

@@ -58,7 +58,8 @@ internal sealed record ShardArchiveRange(long FromOffset, byte[] Marks, ShardSna
 internal sealed record ArchivedMap(long AtMs, byte[] Map);
 
 /// <summary>A step of a node's archive. It has the moments after <paramref name="FromMs"/>, up to and with <paramref name="ToMs"/>.</summary>
-internal sealed record ArchiveRange(long FromMs, long ToMs, IReadOnlyList<ArchivedMap> Maps, IReadOnlyList<ShardArchiveRange> Shards)
+internal sealed record ArchiveRange(
+    long FromMs, long ToMs, IReadOnlyList<ArchivedMap> Maps, IReadOnlyList<ShardArchiveRange> Shards)
 {
     /// <summary>The marks are in the causal time that all nodes share, and not just by the node's own clock.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

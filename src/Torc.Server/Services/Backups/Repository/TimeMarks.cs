@@ -31,7 +31,8 @@ internal static class TimeMarks
         using var reader = new BinaryReader(new MemoryStream(marks));
         for (TimeMark mark = default; reader.BaseStream.Position < marks.Length;)
         {
-            mark = new TimeMark(mark.TimeMs + reader.Read7BitEncodedInt64(), mark.Offset + reader.Read7BitEncodedInt64());
+            mark = new TimeMark(
+                mark.TimeMs + reader.Read7BitEncodedInt64(), mark.Offset + reader.Read7BitEncodedInt64());
             if (mark.TimeMs >= timeMs)
                 return mark.Offset;
         }

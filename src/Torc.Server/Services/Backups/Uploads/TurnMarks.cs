@@ -5,7 +5,8 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// What one shard's turns leave for the archive or a backup: <see cref="TimeMarks"/>, and the maps that it took. Used under the shard's lock.
+/// What one shard's turns leave for the archive or a backup: <see cref="TimeMarks"/>, and the maps that it took.
+/// Used under the shard's lock.
 /// Marks lie in small lists, so that no turn waits for a long one to be copied. A clock that goes back counts as one that stands.
 /// </summary>
 internal sealed class TurnMarks(ClusterMap map) : ITurnObserver

@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
@@ -34,6 +35,24 @@ public sealed class LocalCatchUpTests
             LoseData(isWiped: false, node);
 
         ShouldServeLocally(0);
+    }
+
+    [Fact]
+    public void It_takes_part_in_the_local_updates_of_an_active_active_database()
+    {
+        var hosted = new IndexedCluster(6, partitions: 2, shards: 1, dataCentres: 2);
+        _cluster = hosted.Loop;
+        hosted.Await(0, _cluster[0].Call("TORC.CLUSTER", "POLICY", "0", "active-active")).ShouldBe("+OK");
+        _cluster[0].CallPatiently("HINCRBY", "hash", "count", "1").ShouldBe(":1");
+        Kill(Far);
+        LoseData(isWiped: true, 0);
+        Kill(2);
+
+        foreach ((int node, string count) in new[] { (0, ":2"), (4, ":3") })
+        {
+            Use(node, "LOCAL_QUORUM");
+            _cluster[node].CallPatiently("HINCRBY", "hash", "count", "1").ShouldBe(count);
+        }
     }
 
     [Fact]
