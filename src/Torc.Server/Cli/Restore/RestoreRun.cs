@@ -37,6 +37,16 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             .Where(keyspace => keyspace.Policy != target.PolicyOf(keyspace.Into)),
     ];
 
+    /// <summary>Databases whose default levels a change to or from active-active resets.</summary>
+    private int[] ResetLevels =>
+    [
+        .. from change in OtherPolicies
+           where _wish.IsWhole && (change.Policy == ActiveActive || target.PolicyOf(change.Into) == ActiveActive)
+           select (int)change.Into,
+    ];
+
+    private static string ActiveActive => KeyspacePolicies.NameOf(KeyspacePolicy.ActiveActive);
+
     private string Cluster => $"the cluster at {target.Address} ({RestoreText.Shape(target.Nodes, target.Partitions, target.Copies)})";
 
     /// <returns>False: what the operator was told is a failure.</returns>
@@ -53,6 +63,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         }
         CheckRights();
         CheckRateLimits();
+        CheckPolicies();
         Look();
         (string notedOptions, int? written) = ReadNote();
         ShowPlan(written);
@@ -84,6 +95,22 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         }
     }
 
+    private void CheckPolicies()
+    {
+        foreach ((byte database, _) in _wish.Keyspaces)
+        {
+            KeyspacePolicy policy = plan.Map.Keyspaces[database].Policy;
+            byte required = KeyspacePolicies.LevelOf(policy);
+            if (target.Level < required)
+            {
+                throw new RestoreException(
+                    $"database {database} has the policy {KeyspacePolicies.NameOf(policy)}, which requires cluster "
+                    + $"level {required}, but the cluster is at level {target.Level}. Nothing was changed. Upgrade the "
+                    + "cluster, or restore other databases with --db");
+            }
+        }
+    }
+
     private void CheckRights()
     {
         (bool IsNeeded, string Commands)[] needs =
@@ -92,7 +119,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (target.Limits.Pages, string.Join(' ', PagedUpload.Commands)),
             (_wish.IsWhole, "ft._list function|list"),
             (_wish.Replaces, _wish.IsWhole ? "flushall ft.dropindex function|flush" : "flushdb"),
-            (OtherLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
+            (OtherLevels.Length + ResetLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
             (OtherPolicies.Length > 0, "torc.cluster|policy"),
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
@@ -189,13 +216,18 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         return resetsOrder ? [.. wanted, "PIPELINE-ORDER", "bulk"] : wanted;
     }
 
+    private async Task SetDefaults(int[] keyspaces)
+    {
+        foreach (int keyspace in keyspaces)
+            await new ClusterChange(target.Node, cancelled).Set(["KEYSPACE", $"{keyspace}", .. DefaultsOf(keyspace)]);
+    }
+
     private async Task<bool> Restore(int? written)
     {
         target.RequireQuorums(cancelled);
         if (OtherPolicies.Length > 0)
             target.RequireAllNodes();
-        foreach (int keyspace in OtherLevels)
-            await new ClusterChange(target.Node, cancelled).Set(["KEYSPACE", $"{keyspace}", .. DefaultsOf(keyspace)]);
+        await SetDefaults(OtherLevels);
         target.BeginWrites();
         string advice = $"Run it again with {plan.Options}{(_wish.Replaces ? " --replace" : "")}";
         try
@@ -204,6 +236,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 Empty();
             foreach ((byte into, string policy) in OtherPolicies)
                 target.Call(cancelled, "TORC.CLUSTER", "POLICY", $"{into}", policy);
+            await SetDefaults(ResetLevels);
             Note(written ?? 0);
             advice = $"To resume, run torc restore with {plan.Options} and without --replace";
             if (written is null or 0)
