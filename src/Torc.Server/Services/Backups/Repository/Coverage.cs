@@ -25,9 +25,10 @@ internal static class Coverage
                 + "that wrote it");
 
     /// <summary>A data center that was wrongly declared lost keeps archiving writes that must not come back.</summary>
-    internal static List<NodeSnapshot> WithoutLostNodes(List<NodeSnapshot> nodes)
+    /// <param name="otherMaps">Maps that nodes without a snapshot had by that time.</param>
+    internal static List<NodeSnapshot> WithoutLostNodes(List<NodeSnapshot> nodes, params List<ClusterMap> otherMaps)
     {
-        List<ClusterMap> maps = nodes.ConvertAll(MapOf);
+        List<ClusterMap> maps = [.. nodes.Select(MapOf), .. otherMaps];
         return [.. nodes.Where((node, index) => !maps.Exists(other => LeavesOut(other, maps[index], node.Id)))];
 
         static bool LeavesOut(ClusterMap later, ClusterMap own, ushort node) =>

@@ -12,6 +12,9 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
 {
     private const int SegmentHeaderBytes = 64;
 
+    private const string OnlyLostNodes =
+        "all survivors of a failover. Only nodes that were declared lost have archived this point in time";
+
     /// <summary>Without their marks. The search for the latest complete point needs them several times.</summary>
     private readonly Dictionary<(string Node, ArchiveFile File), ArchiveRange> _increments = [];
     private (string Node, ArchiveIndex Index)[]? _indexes;
@@ -41,7 +44,10 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         if (nodes.Count == 0)
             throw new BackupException(string.Join("; ",
                 problems.Values.Prepend("no node's archive covers this point in time")));
-        nodes = Coverage.WithoutLostNodes(nodes);
+        List<NodeSnapshot> survivors = Coverage.WithoutLostNodes(nodes, await LastMapsOfAbsent(nodes, wallMs));
+        if (survivors.Count == 0)
+            return new RestorePoint(wallMs, nodes, [OnlyLostNodes]).Revised(static (_, shard) => shard.AsDamaged());
+        nodes = survivors;
         var point = new RestorePoint(wallMs, nodes, []);
         IEnumerable<NodeInfo> absent = point.Map.Nodes.Where(member => !nodes.Exists(node => node.Id == member.Id));
         return point
@@ -50,6 +56,36 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
             Absent = [.. absent.Select(member => $"node {member.Id}: "
             + $"{problems.GetValueOrDefault(BackupFolder.NameOf(member), "its archive does not cover this point in time")}")]
         };
+    }
+
+    /// <summary>
+    /// The last maps of the members whose archives end before a time. A data center that is cut off does not know that
+    /// it was declared lost, and its archives may reach further than those of all survivors.
+    /// </summary>
+    private async Task<List<ClusterMap>> LastMapsOfAbsent(List<NodeSnapshot> present, long wallMs)
+    {
+        HashSet<string> absent =
+        [
+            .. present.Select(Coverage.MapOf)
+                .Where(static map => map is { DataCentreCount: > 1, Level: >= ClusterLevel.Failovers })
+                .SelectMany(static map => map.Nodes).Select(static member => BackupFolder.NameOf(member))
+                .Except(present.Select(static node => node.Folder)),
+        ];
+        List<ClusterMap> maps = [];
+        foreach ((string node, ArchiveIndex index) in await Indexes())
+        {
+            long endMs = index.Periods.LastOrDefault(period => period.ToMs < wallMs).ToMs;
+            try
+            {
+                if (absent.Contains(node) && await Find(node, index, endMs) is { } last)
+                    maps.Add(Coverage.MapOf(last));
+            }
+            catch (CorruptFileException)
+            {
+                // The restore needs no data from this archive, and every other survivor has the map too.
+            }
+        }
+        return maps;
     }
 
     private async Task<(string Node, ArchiveIndex Index)[]> Indexes()

@@ -44,13 +44,16 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
 
         // A node that has left since still gave its part.
         NodeOutcome[] outcomes = [.. map.Nodes.Select(member => Outcome(member, view)).UnionBy(_heard.Values.Select(static heard => heard.Said).OfType<NodeOutcome>().Where(said => _parts.ContainsKey(said.Folder)), static outcome => outcome.Folder)];
-        int[] uncovered = Coverage.Uncovered([.. _parts.Values], map.PartitionCount, order.AskedMs);
+        List<NodeSnapshot> parts = Coverage.WithoutLostNodes([.. _parts.Values]);
+        HashSet<string> lost = [.. _parts.Keys.Except(parts.Select(static part => part.Folder))];
+        outcomes = Array.FindAll(outcomes, outcome => !lost.Contains(outcome.Folder));
+        int[] uncovered = Coverage.Uncovered(parts, map.PartitionCount, order.AskedMs);
         if (!map.Nodes.All(member => IsOver(member, view, uncovered.Length == 0)))
             return null;
         return new Manifest(order.Id, order.AskedMs, nowMs, order.IsScheduled, outcomes, uncovered)
         {
             MissedCut = map.Level >= ClusterLevel.CausalCuts && uncovered.Length == 0
-                && Coverage.CommonCutMs([.. _parts.Values], map.PartitionCount, order.AskedMs) is null,
+                && Coverage.CommonCutMs(parts, map.PartitionCount, order.AskedMs) is null,
         };
     }
 
@@ -84,7 +87,12 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
     private bool IsOver(NodeInfo member, ClusterView view, bool isCovered)
     {
         (NodeOutcome? said, long silentMs) = _heard[BackupFolder.NameOf(member)];
-        long patienceMs = !view.IsAlive(member.Id) ? (isCovered ? 0 : DownMs) : said is null && isCovered ? NeverHeardMs : SilentMs;
+
+        // An unreachable data center that is uploading may have declared this one lost, which only its parts show.
+        bool mayHaveFailedOver = said is not null && view.Map!.Level >= ClusterLevel.Failovers
+            && view.Map.DataCentreOf(member.Id) != view.Map.DataCentreOf(view.Self);
+        long patienceMs = !view.IsAlive(member.Id) ? (isCovered && !mayHaveFailedOver ? 0 : DownMs)
+            : said is null && isCovered ? NeverHeardMs : SilentMs;
         return said is { IsUnderWay: false } || silentMs >= patienceMs;
     }
 
