@@ -343,7 +343,7 @@ internal static class ChangeCommands
             reply.Bulk((map.Failovers.Find(name), member) switch
             {
                 (null, null) => "forgotten",
-                (null, _) => "returned",
+                (null, _) => FailbackRules.IsUnfinished(map, name) ? "unfinished" : "returned",
                 (_, null) => "lost",
                 _ => map.IsLost(member.Id) ? "merging" : "joined",
             });

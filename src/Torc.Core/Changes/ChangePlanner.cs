@@ -31,7 +31,7 @@ public static class ChangePlanner
             ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
             ChangeRequest.Failback back => (back.Nodes.Count > 0 ? Join(map, draft, back.Nodes) : null)
-                ?? FailbackRules.Restore(draft, back.DataCentre),
+                ?? FailbackRules.Restore(map, draft, back.DataCentre),
             ChangeRequest.ForgetLost forget => FailbackRules.Forget(draft, forget.DataCentre),
             ChangeRequest.Rebalance when draft.Level >= ClusterLevel.Rebalancing => null,
             ChangeRequest.Rebalance => LevelRefusal(draft, ClusterLevel.Rebalancing, "Rebalancing"),

@@ -1,16 +1,27 @@
 using Torc.Core.Maps;
+using Torc.Core.Placement;
 using Torc.Core.Replication;
 
 namespace Torc.Core.Changes;
 
-/// <summary>Ends the wait for a lost data center. Each method edits a draft, and returns a refusal or null.</summary>
-internal static class FailbackRules
+/// <summary>Ends the wait for a lost data center. An edit of a draft returns a refusal or null.</summary>
+public static class FailbackRules
 {
+    /// <summary>Whether the data center is back but replicas are missing, as after a canceled failback.</summary>
+    public static bool IsUnfinished(ClusterMap map, string dataCentre)
+    {
+        if (map.IsChanging || map.Nodes.All(node => node.DataCentre != dataCentre)
+            || map.Failovers.All.LastOrDefault(past => past.DataCentre == dataCentre) is not { AwaitsFailback: false })
+            return false;
+        int wanted = PlacementPart.CopiesOf(PlacementPart.Of([.. map.Nodes], map.Copies));
+        return Enumerable.Range(0, map.PartitionCount).Any(partition => map.ReplicasOf(partition).Length < wanted);
+    }
+
     /// <summary>Restores the former replica count. The draft must already list the joining nodes.</summary>
-    public static string? Restore(ClusterMapDraft draft, string dataCentre)
+    internal static string? Restore(ClusterMap map, ClusterMapDraft draft, string dataCentre)
     {
         if (draft.Failovers.Find(dataCentre) is not { } failover)
-            return NotLost(dataCentre);
+            return IsUnfinished(map, dataCentre) ? null : NotLost(dataCentre);
         int nodes = draft.Nodes.Count(node => node.DataCentre == dataCentre);
         int needed = Math.Clamp(failover.Replicas, 1, failover.Nodes.Count);
         if (nodes < needed)
@@ -25,7 +36,7 @@ internal static class FailbackRules
         return Forget(draft, dataCentre);
     }
 
-    public static string? Forget(ClusterMapDraft draft, string dataCentre)
+    internal static string? Forget(ClusterMapDraft draft, string dataCentre)
     {
         if (draft.Failovers.Find(dataCentre) is null)
             return NotLost(dataCentre);

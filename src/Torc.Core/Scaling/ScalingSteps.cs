@@ -24,7 +24,13 @@ public static class ScalingSteps
     public static PlacementPlan PlanOfOperator(ClusterMap map, ChangeRequest request)
     {
         ScalingState state = ScalingState.Of(map);
-        IReadOnlyList<NodeInfo> coming = request switch { ChangeRequest.Join join => join.Nodes, ChangeRequest.Replace replace => [replace.New], _ => [] };
+        IReadOnlyList<NodeInfo> coming = request switch
+        {
+            ChangeRequest.Join join => join.Nodes,
+            ChangeRequest.Failback failback => failback.Nodes,
+            ChangeRequest.Replace replace => [replace.New],
+            _ => [],
+        };
         if (coming.Any(node => state.Task == ScalingTask.Withdrawing || (state.Task == ScalingTask.GivingBack && state.Addresses.Contains(node.PeerAddress))))
             return PlacementPlan.Refused(
                 $"The autoscaler is shutting down {string.Join(", ", state.Addresses)} and deleting the data there. "

@@ -51,8 +51,11 @@ internal sealed class DataCentreChange(NodeConnection node, string name, Cancell
             Screen.Console.WriteLine($"Data center {name} has already been added again.");
         else
             await Start(["FAILBACK", name], effects, $"Add data center {name} again?");
-        if (!IsPlanOnly)
-            await _change.Watch();
+        if (IsPlanOnly)
+            return;
+        await _change.Watch();
+        if (StateIn(Status()) == "unfinished")
+            throw new RefusedException($"the failback was canceled. Keep clients away from {name}, and run it again.");
     }
 
     internal async Task Forget()

@@ -51,7 +51,7 @@ internal static class RepairCommand
         if (await NodeClient.Get(node, access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
         ClusterStatus cluster = answer.Value;
-        if (cluster.Nodes.Any(asked => asked.Id == cluster.AnsweredBy && asked.State == "removed"))
+        if (cluster.Nodes.Any(asked => asked.Id == cluster.AnsweredBy && asked.State is "removed" or "lost"))
         {
             Console.Error.WriteLine(
                 $"torc: node {cluster.AnsweredBy} was removed from the cluster: use --node with a current member.");

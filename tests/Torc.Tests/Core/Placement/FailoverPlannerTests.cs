@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
+using Torc.Core.Scaling;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Server.Services.Backups.Repository;
@@ -59,6 +60,35 @@ public sealed class FailoverPlannerTests
 
         after.ReplicasPerPartition.ShouldBe(3);
         after.Failovers.AwaitingFailback.ShouldHaveSingleItem().Replicas.ShouldBe(3);
+    }
+
+    [Theory]
+    [InlineData("east:3,west:3")]
+    [InlineData("4")]
+    public void A_canceled_failback_can_be_resumed(string copies)
+    {
+        ClusterMap map = Map(copies);
+        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(map, "west").First!)), [0, 1]);
+        var again = new ChangeRequest.Failback("west", []);
+
+        PlacementPlan resumed = ChangePlanner.Plan(ChangeSteps.Cancel(ChangeSteps.Complete(joining, [0])), again);
+
+        resumed.Refusal.ShouldBeNull();
+        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => resumed.First!.MoveOf(partition) is not null)];
+        ClusterMap after = ChangeSteps.Complete(ChangeSteps.Begin(resumed.First!, moving), moving);
+        Enumerable.Range(0, 16).Select(partition => after.ReplicasOf(partition).Length).Distinct()
+            .ShouldBe([map.Copies.Total]);
+        ChangePlanner.Plan(after, again).Refusal!.ShouldContain("not declared lost");
+    }
+
+    [Fact]
+    public void A_failback_admits_no_node_that_the_autoscaler_may_be_deleting()
+    {
+        ClusterMap map = Finish(Plan(Map(), "west").First!);
+        map = ScalingSteps.Set(map, ScalingState.Of(map) with { Task = ScalingTask.Withdrawing });
+
+        ScalingSteps.PlanOfOperator(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)]))
+            .Refusal.ShouldNotBeNull().ShouldContain("autoscaler");
     }
 
     [Fact]

@@ -121,6 +121,30 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
+    public void A_canceled_failback_is_reported_as_unfinished_until_it_is_repeated()
+    {
+        Kill([.. _sites.Lost]);
+        FailOver("dc0");
+        _sites.Lost.ForEach(machine => machine.Wipe());
+        _sites.Lost.ForEach(machine => machine.Start());
+        _sites.Await("the nodes ask to join", () => View.Candidates.Length == 3);
+        Call("TORC.CLUSTER FAILBACK dc0").ShouldBeEmpty();
+        _sites.Await("the failback starts", () => View.Map!.IsChanging);
+        _sites.Ask(_sites.Survivors[0], new OperatorRequest.Cancel()).ShouldBeNull();
+        _sites.Await("it is canceled", () => !View.Map!.IsChanging && View.Candidates.IsEmpty);
+
+        State().ShouldBe("unfinished");
+        Call("TORC.CLUSTER FAILBACK dc0").ShouldBeEmpty();
+        _sites.Await("it resumes", () => View.Map!.IsChanging);
+        _sites.Await("it ends", () => !View.Map!.IsChanging);
+
+        State().ShouldBe("returned");
+
+        string State() =>
+            _sites.Call(_sites.Survivors[0], ["TORC.CLUSTER", "STATUS"])![0]["failovers"]!.Items[0].Items[1].Text;
+    }
+
+    [Fact]
     public void An_active_active_database_keeps_its_local_writes_and_regains_its_queues()
     {
         Call("TORC.CLUSTER POLICY 0 active-active").ShouldBeEmpty();
