@@ -9,6 +9,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Storage;
 
@@ -49,7 +50,7 @@ public sealed class ActiveActiveRun
         try
         {
             using var cluster = new LoadedCluster(settings, null, seed, host => processes.Add(host.Node), defect);
-            return new ActiveActiveRun(cluster, settings.DataCentres, processes).RunAndCheck(seed);
+            return new ActiveActiveRun(cluster, settings.DataCentres, processes).RunAndCheck(seed, settings);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
@@ -69,7 +70,7 @@ public sealed class ActiveActiveRun
             RelaysWrites = random.Chance(0.7),
             TombstoneAgeMs = random.Between(500, 10_000),
         };
-        return new RunSettings
+        var settings = new RunSettings
         {
             IsActiveActive = defect != Defect.PolicyIgnored,
             DataCentres = sites,
@@ -87,9 +88,10 @@ public sealed class ActiveActiveRun
             Network = new NetworkOptions { SpikeChance = 0, GiveUpMaxMs = 5_000 },
             InitialSkewMsMax = random.Between(0, 200),
         };
+        return random.Chance(0.2) ? PagingWorkload.Into(settings, random) : settings;
     }
 
-    private ActiveActiveResult RunAndCheck(ulong seed)
+    private ActiveActiveResult RunAndCheck(ulong seed, RunSettings settings)
     {
         SeededRandom random = _cluster.Random.Fork("faults");
         long oneWayMicros = random.Between(15_000, 50_000);
@@ -103,14 +105,16 @@ public sealed class ActiveActiveRun
         IGrouping<TokenKey, SiteCall>[] keys = [.. calls.GroupBy(static call => call.Key)];
         string[][] values = [.. keys.Select(key => key.Key.TokensIn(ReadFinalValue(key.Key)))];
         var checker = new SiteChecker(faults, CollectReports());
-        checker.CheckAvailability(calls, 2 * oneWayMicros);
+        checker.CheckAvailability(calls);
+        if (!settings.Paging.IsAny) // paging a hash is a global write, and these runs page a new one all the time
+            checker.CheckLatency(calls, 2 * oneWayMicros);
         foreach ((IGrouping<TokenKey, SiteCall> key, string[] value) in keys.Zip(values))
             checker.CheckKey(key.Key, [.. key], value);
         SiteCall[] writes = [.. calls.Where(static call => call.IsAcknowledgedAdd)];
         string summary = $"{_cluster.Map.Nodes.Count} nodes in {_sites} sites, {faults.Cuts.Count} cuts, "
             + $"{faults.LocalFaults.Count} other faults, {writes.Length} writes ({writes.Count(checker.IsDuringCut)} "
             + $"during cuts, {writes.Count(static call => call.Action == SiteAction.AddGlobally)} global, "
-            + $"{checker.LostWrites} lost), hash {_cluster.Queue.Hash:x16}";
+            + $"{checker.LostWrites} lost), {(settings.Paging.IsAny ? "paged, " : "")}hash {_cluster.Queue.Hash:x16}";
         return new ActiveActiveResult(seed, summary, checker.Violations);
     }
 

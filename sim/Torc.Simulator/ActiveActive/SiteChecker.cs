@@ -17,12 +17,17 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
     public bool IsDuringCut(SiteCall call) =>
         faults.Cuts.Exists(cut => cut.FromMicros < call.StartMicros && call.EndMicros < cut.UntilMicros);
 
-    /// <summary>A site without faults serves its local commands, and nine in ten without waiting for another.</summary>
-    public void CheckAvailability(IEnumerable<SiteCall> calls, long roundTripMicros)
+    /// <summary>A site without faults serves all of its local commands.</summary>
+    public void CheckAvailability(SiteCall[] calls)
     {
-        SiteCall[] local = [.. calls.Where(call => !call.Key.HasGlobalWrites && !HasFaults(call.Site))];
-        foreach (SiteCall call in local.Where(static call => !call.IsDone))
+        foreach (SiteCall call in calls.Where(call => MustSucceed(call) && !call.IsDone))
             Fail(AvailabilityInvariant, $"a local command failed: {call}");
+    }
+
+    /// <summary>Nine in ten of those commands are faster than a round trip between sites.</summary>
+    public void CheckLatency(SiteCall[] calls, long roundTripMicros)
+    {
+        SiteCall[] local = Array.FindAll(calls, MustSucceed);
         int slow = local.Count(call => call.EndMicros - call.StartMicros >= roundTripMicros);
         if (slow >= local.Length / 10)
             Fail(AvailabilityInvariant, $"{slow} of {local.Length} local commands took a round trip between sites");
@@ -90,6 +95,8 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
                 Fail(ReportInvariant, $"{site.Count()} writes were lost and {count} reported, such as {site.First()}");
         }
     }
+
+    private bool MustSucceed(SiteCall call) => !call.Key.HasGlobalWrites && !HasFaults(call.Site);
 
     private bool HasFaults(int site) => faults.LocalFaults.Exists(fault => fault.Site == site);
 

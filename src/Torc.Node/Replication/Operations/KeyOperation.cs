@@ -224,8 +224,17 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public void Register()
     {
         if (!IsRegistered)
-            Shard.Operations.Add(this, Shard.Deadline(Shard.Options.OperationTimeoutMs));
+            Shard.Operations.Add(this, Shard.Deadline(TimeoutMs));
     }
+
+    /// <summary>
+    /// Background work, such as expiry, waits for other data centers while it holds its key. In an active-active
+    /// database it gives up early, so that the local writes behind it survive a cut that has not been detected yet.
+    /// </summary>
+    private int TimeoutMs =>
+        Request is { Policy: KeyspacePolicy.ActiveActive, Owner: not null, HasLocalOrder: false }
+            ? Shard.Options.OperationTimeoutMs / 2
+            : Shard.Options.OperationTimeoutMs;
 
     /// <summary>Called by the gate when the key is free for this operation.</summary>
     public void Start()

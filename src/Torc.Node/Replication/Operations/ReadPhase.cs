@@ -570,8 +570,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     && (MayLack(applied.Winner)
                         || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
             // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
-            bool isLocked = applied.Outcome == ApplyOutcome.Stalled && Shard.Locks.Blocks(operation.RecordKey);
-            if ((isOutbid || isLocked) && _quorum.Decision == ReadDecision.Repair)
+            // The chunks of a remote row are worth waiting for too, because other local replicas may also lack them.
+            bool mustWait = applied.Outcome == ApplyOutcome.Stalled
+                && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.HasLocalOrder);
+            if ((isOutbid || mustWait) && _quorum.Decision == ReadDecision.Repair)
             {
                 owner.OnPreempted(applied.Winner);
                 return false;

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.ActiveActive;
+using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node;
@@ -15,7 +16,8 @@ public sealed class ActiveActiveTests
     private const string Increment = "EVAL return(redis.call('HINCRBY',KEYS[1],'n',1)) 1 k";
 
     private readonly IndexedCluster _cluster = new(
-        6, partitions: 2, shards: 1, dataCentres: 2, options: new NodeOptions { TombstoneAgeMs = 2_000 });
+        6, partitions: 2, shards: 1, dataCentres: 2, options: new NodeOptions { TombstoneAgeMs = 2_000 },
+        storage: new() { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections() });
 
     public ActiveActiveTests() => Ask(East, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
 
@@ -182,6 +184,19 @@ public sealed class ActiveActiveTests
 
         Ask(East, "GET k").ShouldBe("$1 0");
         Conflicts().ShouldBe(["k dc0 1"]);
+    }
+
+    [Fact]
+    public void A_write_outlasts_an_expiry_sweep_that_waits_for_the_other_data_center()
+    {
+        int sweeper = _cluster[0].ReplicasOf("k")[0];
+        WriteLocally(sweeper, "SET k old PX 10");
+        Cut();
+        Loop.Elapse(20);
+
+        _cluster[sweeper].Call("HSET", "k", "f", "1").ShouldBe("");
+
+        _cluster.Await(sweeper).ShouldBe(":1");
     }
 
     [Fact]
