@@ -96,9 +96,11 @@ internal sealed class WatermarkOperation : Operation
         }
         // What this node has said itself is durable before anybody goes on because of it.
         Shard.Outbox.Observe(Shard.GcWatermarks.EndOffset);
+        // Pulls between sites take seconds. A replica that has finished would meanwhile start a rival attempt.
+        bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
         foreach (ushort node in _agreement.Asked)
         {
-            if (node != Shard.View.Self && _agreement.Awaits(node))
+            if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
                 new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, NamedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
         }
     }
