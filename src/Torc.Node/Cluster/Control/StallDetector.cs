@@ -13,8 +13,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// The control plane drives it. Shards call <see cref="OnAsked"/>, <see cref="OnAnswered"/>, <see cref="Watch"/> and
-/// <see cref="IsLate"/> from their own threads. A race between them costs at most a ping, or delays one.
+/// The control plane drives it. Shards call <see cref="OnAsked"/>, <see cref="OnAnswered"/>, <see cref="Watch"/>,
+/// <see cref="IsLate"/> and <see cref="IsSilent"/> from their own threads. A race between them costs at most a ping,
+/// or delays one.
 /// </summary>
 internal sealed class StallDetector(NodeOptions options)
 {
@@ -64,6 +65,9 @@ internal sealed class StallDetector(NodeOptions options)
     /// <summary>Whether an answer is a few milliseconds overdue, which is enough to prefer an equal peer.</summary>
     public bool IsLate(ushort node, Instant now) => Find(node) is { AskedMicros: > 0 and long asked } peer
         && now.MonotonicMicros - asked > LateMicros + (2 * peer.RoundTripMicros);
+
+    /// <summary>Whether a peer has been silent long enough to be stalled, even if there is no witness.</summary>
+    public bool IsSilent(ushort node) => Find(node) is { } peer && HasTimedOut(peer);
 
     /// <summary>Whether a request, a heartbeat or a ping is unanswered.</summary>
     public bool IsAwaited(ushort node) => Find(node) is { AskedMicros: > 0 } or { IsPinged: true };
@@ -162,7 +166,7 @@ internal sealed class StallDetector(NodeOptions options)
                 peer.State = Responsiveness.Recovering;
             peer.SlowMicros = nowMicros;
         }
-        else if (IsSuspect(peer) && peer.SilentMicros >= TimeoutOf(peer) && HasWitness(peer))
+        else if (HasTimedOut(peer) && HasWitness(peer))
         {
             peer.State = Responsiveness.Stalled;
         }
@@ -180,6 +184,8 @@ internal sealed class StallDetector(NodeOptions options)
 
     private bool IsSuspect(Peer peer) =>
         peer is { IsPinged: true, RoundTripMicros: > 0 } && peer.SilentMicros >= TimeoutOf(peer) / 2;
+
+    private bool HasTimedOut(Peer peer) => IsSuspect(peer) && peer.SilentMicros >= TimeoutOf(peer);
 
     private bool HasWitness(Peer suspect) =>
         _linked.Exists(other => other != suspect && other.AnsweredMicros > suspect.TrustedMicros);

@@ -6,7 +6,8 @@
 //
 // A read-only batch has only the first step, without locks. With several keys that step runs twice: the first round
 // shows that each row was current, and the second that none had changed by the time the first one ended. With three
-// distant sites, it first tries to lock its keys and commit instead, which crosses between the sites only once.
+// distant sites, it first tries to lock its keys and commit instead, which crosses between the sites only once. Its
+// coordinator may abort it without the commit record, because either outcome only releases the locks.
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -37,10 +38,12 @@ internal sealed class BatchCommit
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
 
-    /// <summary>So many attempts end at a conflict in this site, because a retry is faster than other sites.</summary>
+    /// <summary>The first attempts abort on a local conflict, because a retry beats asking other sites.</summary>
     private const int AttemptsWithinSiteMax = 2;
 
-    /// <summary>With fewer sites, a cut link would leave read locks in place. Near sites gain nothing.</summary>
+    /// <summary>
+    /// With replicas in only two sites, a cut link would leave read locks in place. Nearby sites gain nothing.
+    /// </summary>
     private const int ReadLockSitesMin = 3, ReadLockRoundTripMsMin = 10;
 
     private readonly Shard _shard;
@@ -103,8 +106,8 @@ internal sealed class BatchCommit
         _shard.View.IsMultiSite && _proposal!.Attempt < AttemptsWithinSiteMax && IsOptimistic;
 
     private bool PrefersReadLocks => !_isLastRound && _proposal!.Attempt == 0
-        && _map.DataCentreCount >= ReadLockSitesMin && _shard.View.SiteRoundTripMs >= ReadLockRoundTripMsMin
-        && IsOptimistic;
+        && _shard.View.SiteRoundTripMs >= ReadLockRoundTripMsMin && IsOptimistic
+        && _votes.Parts.DistinctBy(part => _map.DataCentreOf(part.Node)).Count() >= ReadLockSitesMin;
 
     /// <summary>This shard's part, if any one peer would complete the majority.</summary>
     private BatchPart? PartForEarlyCommit =>
@@ -199,6 +202,10 @@ internal sealed class BatchCommit
         if (IsPreparing)
         {
             Abort();
+        }
+        else if (IsUndecided && _isReadOnly)
+        {
+            EndAborted(BatchResult.Unknown);
         }
         else if (IsUndecided)
         {
@@ -338,7 +345,7 @@ internal sealed class BatchCommit
     {
         bool mayBeAccepted = _mode == PrepareMode.LockAndCommit
             && _votes.Parts.Exists(part => part is { IsSent: true, Vote: null or { HasCommitted: true } });
-        if (mayBeAccepted || _sites is { MayBeAccepted: true })
+        if (!_isReadOnly && (mayBeAccepted || _sites is { MayBeAccepted: true }))
             BeginDecision(Phase.Aborting)?.Recover();
         else
             EndAborted(Failure());

@@ -47,7 +47,9 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
             Array.ForEach(site, part => part.SiteParts = (ushort)site.Length);
     }
 
-    private bool IsUsable(BatchPart part) => !part.IsLost && shard.View.ReluctanceOf(part.Node) == 0;
+    /// <summary>A batch that a silent site may have committed cannot be aborted, so its keys stay locked.</summary>
+    private bool IsUsable(BatchPart part) =>
+        !part.IsLost && shard.View.ReluctanceOf(part.Node) == 0 && !shard.Stalls.IsSilent(part.Node);
 
     private bool IsUsableHere(BatchPart part) => !shard.IsRemote(map, part.Node) && IsUsable(part);
 

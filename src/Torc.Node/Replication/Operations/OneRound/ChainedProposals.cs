@@ -1,4 +1,4 @@
-// With more than three replicas, the coordinator and one acceptor are no majority. A proposal then passes through
+// With more than three replicas, the coordinator and one acceptor are not a majority. A proposal then passes through
 // further replicas, each of which checks the base and promises the version (ProposalChain). They are in the site of the
 // coordinator or of the acceptor, so the proposal still crosses between sites only once.
 //

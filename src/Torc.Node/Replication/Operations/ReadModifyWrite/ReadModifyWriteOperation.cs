@@ -42,7 +42,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>After this many attempts in a row, the operation waits for the next tick.</summary>
     private const int AttemptsAtOnceMax = 2;
 
-    /// <summary>A rival needs so many round trips for its promises, a newer row and its write.</summary>
+    /// <summary>The round trips that a rival needs to get its promises, fetch a newer row and write.</summary>
     private const int RivalRoundTrips = 3;
 
     /// <summary>

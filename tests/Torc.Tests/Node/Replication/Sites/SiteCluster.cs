@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Rows;
 using Torc.Simulator.Network;
 using Torc.Storage;
@@ -11,6 +12,8 @@ internal sealed class SiteCluster
     private const int TickMs = 20, ReplyMsMax = 5_000;
 
     private readonly SiteDistances _distances;
+    private readonly TestHost _host = new();
+    private int _changesRequested;
 
     public SiteCluster(string layout, int nodes, int shards, bool isDurable = false)
     {
@@ -25,8 +28,8 @@ internal sealed class SiteCluster
             LargeRows = new LargeCollections(1_000),
         };
         Loop = new LoopCluster(
-            nodes, shards: shards, dataCentres: replicas.Count, storage: storage,
-            factor: ReplicationFactor.Of(replicas, out _))
+            nodes, shards: shards, surroundings: _host, dataCentres: replicas.Count, storage: storage,
+            factor: ReplicationFactor.Of(replicas.Where(static site => site.Copies > 0), out _))
         {
             Distances = _distances,
         };
@@ -59,8 +62,18 @@ internal sealed class SiteCluster
         for (; !nodes.All(static node => node.IsAtRest); elapsedMs += TickMs)
         {
             elapsedMs.ShouldBeLessThan(ReplyMsMax);
+            RequestChanges(nodes[0]);
             Loop.Elapse(TickMs);
         }
         return elapsedMs;
+    }
+
+    private void RequestChanges(LoopNode node)
+    {
+        while (_changesRequested < _host.ChangesAsked.Count)
+        {
+            var request = new ClusterRequest(_changesRequested + 1, _host.ChangesAsked[_changesRequested++]);
+            node.ControlTurn((control, outbox) => control.Ask(request, Loop.Now, outbox));
+        }
     }
 }

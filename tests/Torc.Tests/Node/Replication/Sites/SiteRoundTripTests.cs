@@ -60,7 +60,7 @@ public sealed class SiteRoundTripTests
     [InlineData("2+2+1", 5, 0)]
     [InlineData("2+2+1", 6, 1)]
     [InlineData("2+2+1", 5, 2)]
-    public void So_it_does_after_a_site_is_lost(string layout, int nodes, int lostSite)
+    public void Uncontended_work_takes_one_round_trip_after_a_site_is_lost(string layout, int nodes, int lostSite)
     {
         var cluster = new SiteCluster(layout, nodes, shards: 2);
         ILookup<bool, LoopNode> isLost = cluster.Nodes.ToLookup(node => cluster.SiteOf(node) == lostSite);
