@@ -5,7 +5,7 @@ namespace Torc.DelayProxy;
 
 /// <summary>One direction of a proxied connection, with the data that has been read but not yet forwarded.</summary>
 /// <remarks>The end of the stream is queued as an empty chunk, so that it is delayed like the data.</remarks>
-internal sealed class Flow(Socket source, Socket destination)
+internal sealed class Flow(Socket source, Socket destination, Link link, Sites sites)
 {
     /// <summary>Above this, the proxy stops reading, so that a slow receiver holds back the sender.</summary>
     private const int HeldBytesMax = 4 << 20;
@@ -22,6 +22,8 @@ internal sealed class Flow(Socket source, Socket destination)
 
     public bool WantsInput => !_hasReadEnd && _heldBytes < HeldBytesMax;
 
+    public bool IsCut => sites.IsCut(link);
+
     public bool IsEmpty => _chunks.Count == 0;
 
     public bool HasEnded => _hasReadEnd && IsEmpty;
@@ -36,7 +38,8 @@ internal sealed class Flow(Socket source, Socket destination)
         _hasReadEnd = length == 0; // A reset also ends the stream.
         byte[] bytes = ArrayPool<byte>.Shared.Rent(length);
         buffer[..length].CopyTo(bytes);
-        _chunks.Enqueue(new Chunk(bytes, length, nowMicros, nowMicros + delayMicros));
+        link.Observe(buffer[..length]);
+        _chunks.Enqueue(new Chunk(bytes, length, nowMicros, nowMicros + (sites.IsLocal(link) ? 0 : delayMicros)));
         _heldBytes += length;
     }
 

@@ -21,9 +21,12 @@ internal sealed unsafe class Proxy
     /// <summary>A full destination is rare in a benchmark, so it is polled instead of watched.</summary>
     private const long RetryMicros = 500;
 
+    /// <summary>A cut holds data back, as TCP does while packets are dropped, so neither end sees an error.</summary>
+    private const long CutRetryMicros = 100_000;
+
     private readonly int _epoll = Checked(Epoll.Create(Epoll.CloseOnExecute));
     private readonly int _timer = Checked(Epoll.CreateTimer(Epoll.ClockMonotonic, Epoll.CloseOnExecute));
-    private readonly Dictionary<int, (Socket Listener, int TargetPort)> _routes = [];
+    private readonly Dictionary<int, (Socket Listener, int TargetPort, string? Site)> _routes = [];
     private readonly Dictionary<int, Flow> _flowsBySource = [];
     private readonly Dictionary<Flow, Flow> _opposites = [];
     private readonly PriorityQueue<Flow, long> _schedule = new();
@@ -44,14 +47,16 @@ internal sealed unsafe class Proxy
     /// <summary>The reads forwarded so far, and the total time for which they were held.</summary>
     public (long Reads, long HeldMicros) Totals => (Volatile.Read(ref _reads), Volatile.Read(ref _heldMicros));
 
+    public Sites Sites { get; } = new();
+
     private long NowMicros => (long)Stopwatch.GetElapsedTime(_started).TotalMicroseconds;
 
-    public void AddRoute(int listenPort, int targetPort)
+    public void AddRoute(int listenPort, int targetPort, string? site)
     {
         Socket listener = NewSocket();
         listener.Bind(new IPEndPoint(IPAddress.Loopback, listenPort));
         listener.Listen();
-        _routes.Add((int)listener.Handle, (listener, targetPort));
+        _routes.Add((int)listener.Handle, (listener, targetPort, site));
         Control(Epoll.Add, (int)listener.Handle);
     }
 
@@ -71,8 +76,8 @@ internal sealed unsafe class Proxy
                 int descriptor = (int)Epoll.DataOf(events + (i * Epoll.EventBytes));
                 if (_flowsBySource.TryGetValue(descriptor, out Flow? flow))
                     Read(flow, now);
-                else if (_routes.TryGetValue(descriptor, out (Socket Listener, int TargetPort) route))
-                    Accept(route.Listener, route.TargetPort);
+                else if (_routes.TryGetValue(descriptor, out (Socket Listener, int TargetPort, string? Site) route))
+                    Accept(route.Listener, route.TargetPort, new Link(route.Site));
             }
             while (_schedule.TryPeek(out _, out long due) && due <= NowMicros)
                 Forward(_schedule.Dequeue());
@@ -80,7 +85,7 @@ internal sealed unsafe class Proxy
         }
     }
 
-    private void Accept(Socket listener, int targetPort)
+    private void Accept(Socket listener, int targetPort, Link link)
     {
         Socket client = listener.Accept();
         Socket server = NewSocket();
@@ -95,8 +100,8 @@ internal sealed unsafe class Proxy
             server.Dispose();
             return;
         }
-        var requests = new Flow(client, server);
-        var replies = new Flow(server, client);
+        var requests = new Flow(client, server, link, Sites);
+        var replies = new Flow(server, client, link, Sites);
         Open(requests, replies);
         Open(replies, requests);
     }
@@ -129,9 +134,9 @@ internal sealed unsafe class Proxy
     private void Forward(Flow flow)
     {
         long now = NowMicros;
-        if (!flow.TryForwardFirst(out long readMicros))
+        if (flow.IsCut || !flow.TryForwardFirst(out long readMicros))
         {
-            _schedule.Enqueue(flow, now + RetryMicros);
+            _schedule.Enqueue(flow, now + (flow.IsCut ? CutRetryMicros : RetryMicros));
             return;
         }
         _reads++;

@@ -6,6 +6,7 @@
     contenders   how a redis-server, Torc, Garnet, etcd or memcached is started and made ready
     loads        the programs that load a server, and what they report
     deployed     clusters with a network delay and default durability, against Redis behind the same delay
+    sites        round trips between data centers, for each deployment and kind of command
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
     paged        every type with more data than memory, against Kvrocks

@@ -11,7 +11,7 @@ from typing import Any
 
 from comparison import (
     backups, builds, caches, calibration, colds, contenders, contests, elements, giants, imports, joins, larges, loops,
-    machine, nodes, overload, report, scenarios, searches, sizes, startups, statements, strings)
+    machine, nodes, overload, report, scenarios, searches, sites, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.deployed import scenario as deployed
 from comparison.paged import catalog as paged_catalog, scenario as paged
@@ -25,6 +25,7 @@ ports of their own, and are ended by their ids.
 
 scenarios:
   deployed    three and six nodes, 1 ms apart, with default durability, against Redis 8.8 behind the same delay
+  sites       latency with 60 ms between data centers; --load accepts 2+2+1, 1+1+1, active-active and failover
   memory      one node against redis-server without persistence: SET and GET, redis-benchmark, -P 1, 16, 64
   everysec    the same, on disk within a second
   always      the same, on disk before the reply
@@ -76,7 +77,7 @@ EXAMPLES = """examples:
 SCENARIOS_OF_OPTION = {
     "pipeline": list(scenarios.SCENARIOS),
     "entry_nodes": [scenarios.APPLICATIONS],
-    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED],
+    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES],
     **dict.fromkeys(("maxmemory_mb", "data_mb", "scale", "restart", "no_peer", "kvrocks"), [scenarios.PAGED]),
     **dict.fromkeys(("configuration", "round_trip_ms", "tags", "resume"), [scenarios.DEPLOYED]),
     "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED],
@@ -84,7 +85,8 @@ SCENARIOS_OF_OPTION = {
     "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
 LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS,
-                     scenarios.PAGED: paged_catalog.LOADS}
+                     scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS}
+WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES)
 ROUNDS = 5
 
 
@@ -161,7 +163,7 @@ def run(options):
         "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
     quiet = options.json == "-"
     if not quiet:
-        report.print_header(facts, has_own_loads=options.scenarios in ([scenarios.DEPLOYED], [scenarios.PAGED]))
+        report.print_header(facts, has_own_loads=" ".join(options.scenarios) in WITH_OWN_LOADS)
     if options.against:
         hold_builds(options, settings, facts, quiet)
         return facts
@@ -184,6 +186,8 @@ def run(options):
             hold_loads(name, loops.measure, options, settings, facts, quiet)
         elif name == scenarios.STARTUP:
             hold_figures(name, lambda: startups.measure(settings), startups.print_figures, facts, quiet)
+        elif name == scenarios.SITES:
+            hold_figures(name, lambda: sites.measure(settings, options.load), sites.print_figures, facts, quiet)
         elif name == scenarios.NODES:
             hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
         elif name == scenarios.CALIBRATION:

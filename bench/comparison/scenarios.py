@@ -176,7 +176,8 @@ SCENARIOS = {
     "registers": registers,
     "memcached": memcached,
 }
-PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
+PROGRAMS = {"sites": [], "taming": ["redis-benchmark"],
+            "search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
             "loops": [], "deployed": [], "paged": [], "overload": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
@@ -196,12 +197,13 @@ STRINGS = "strings"
 LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
+SITES = "sites"
 IMPORT = "import"
 PAGED = "paged"
 OVERLOAD = "overload"
 CALIBRATION = "calibration"
 NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
-         CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION)
+         CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES)
 
 
 def programs(name):

@@ -1,5 +1,6 @@
 """The delay proxy between two sockets of this process."""
 import random
+import select
 import socket
 import time
 import unittest
@@ -20,7 +21,7 @@ class ProxyTests(unittest.TestCase):
         self.listener.settimeout(TIMEOUT_S)
         with socket.create_server(("127.0.0.1", 0)) as unused:
             self.port = unused.getsockname()[1]
-        self.proxy = DelayProxy({self.port: self.listener.getsockname()[1]}, round_trip_ms=1)
+        self.proxy = DelayProxy({self.port: self.listener.getsockname()[1]}, round_trip_ms=1, sites={self.port: "east"})
         self.addCleanup(self.proxy.close)
 
     def connected_pair(self) -> tuple[socket.socket, socket.socket]:
@@ -28,6 +29,26 @@ class ProxyTests(unittest.TestCase):
         server = self.enterContext(self.listener.accept()[0])
         server.settimeout(TIMEOUT_S)
         return client, server
+
+    def link_from(self, site: str, process: int) -> socket.socket:
+        """Sends the start of a peer greeting, and returns the socket at which it will arrive."""
+        self.proxy.request(f"place {process} {site}")
+        client, server = self.connected_pair()
+        client.sendall(b"TORCPEER" + bytes(6) + process.to_bytes(4, "little"))
+        return server
+
+    def test_a_link_within_a_site_is_neither_delayed_nor_cut(self) -> None:
+        self.proxy.set_round_trip(4 * TIMEOUT_S * 1e3)
+        self.proxy.request("cut east")
+        self.assertEqual(self.link_from("east", 1).recv(1), b"T")
+
+    def test_a_cut_holds_the_data_of_one_site_until_it_ends(self) -> None:
+        self.proxy.request("cut west")
+        held = self.link_from("west", 1)
+        self.assertEqual(self.link_from("third", 2).recv(1), b"T")
+        self.assertEqual(select.select([held], [], [], 0.2)[0], [])
+        self.proxy.request("heal")
+        self.assertEqual(held.recv(1), b"T")
 
     def test_a_round_trip_never_takes_less_than_the_current_delay(self) -> None:
         client, server = self.connected_pair()

@@ -23,13 +23,14 @@ class Totals:
 
 
 class DelayProxy:
-    """`routes` maps each port on which the proxy listens to the port to which it forwards."""
+    """`routes` maps each port on which the proxy listens to the port to which it forwards, and `sites` to its site."""
 
-    def __init__(self, routes: dict[int, int], round_trip_ms: float) -> None:
+    def __init__(self, routes: dict[int, int], round_trip_ms: float, sites: dict[int, str] | None = None) -> None:
         contenders.check_built(PROGRAM, PROJECT)
         self.round_trip_ms = round_trip_ms
+        arguments = [f"{port}:{target}" + (f":{sites[port]}" if sites else "") for port, target in routes.items()]
         self.process = subprocess.Popen(
-            ["dotnet", PROGRAM, *(f"{listen}:{target}" for listen, target in routes.items())],
+            ["dotnet", PROGRAM, *arguments],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=end_with_parent)
         self.totals()
         # A real network does not wait for a CPU, so the proxy gets priority over the servers where that is allowed.
@@ -44,10 +45,13 @@ class DelayProxy:
         self.totals()
 
     def totals(self) -> Totals:
-        """The proxy has one request, which sets its one-way delay and returns its totals."""
+        return self.request(str(round(self.round_trip_ms * 1e3 / 2)))
+
+    def request(self, line: str) -> Totals:
+        """Sends a one-way delay in microseconds, or one of the commands in the proxy's usage text."""
         assert self.process.stdin and self.process.stdout
         try:
-            print(round(self.round_trip_ms * 1e3 / 2), file=self.process.stdin, flush=True)
+            print(line, file=self.process.stdin, flush=True)
             answer = self.process.stdout.readline()
         except BrokenPipeError:
             answer = ""

@@ -22,7 +22,10 @@ CALLS = 7
 
 @dataclass(frozen=True)
 class Probe:
-    """The `commands` leave in one write. <key> is a key on known replicas, and `before` is not timed."""
+    """The `commands` leave in one write. <key> is a key on known replicas, and `before` is not timed.
+
+    <untagged> is a key without the hash tag, and <call> is a number that changes with each call.
+    """
 
     title: str
     commands: tuple[str, ...]
@@ -79,14 +82,15 @@ def count(deployment: Deployment, probe: Probe, tag: str, ports: list[int]) -> l
 
 
 def latency_ms(port: int, probe: Probe, key: str) -> float:
-    def encoded(line: str) -> bytes:
-        return searches.encoded([{"<key>": key, "<script>": LIMITER}.get(word, word) for word in line.split()])
+    def encoded(line: str, call: int = 0) -> bytes:
+        values = {"<key>": key, "<untagged>": key.replace("{", ""), "<script>": LIMITER, "<call>": str(call)}
+        return searches.encoded([values.get(word, word) for word in line.split()])
 
-    commands = list(map(encoded, probe.commands))
     with closing(searches.Client(port)) as client:
         client.write(map(encoded, probe.before))
         times = []
-        for _ in range(WARM_UP_CALLS + CALLS):
+        for call in range(WARM_UP_CALLS + CALLS):
+            commands = [encoded(line, call) for line in probe.commands]
             began = time.perf_counter()
             client.write(commands)
             times.append(time.perf_counter() - began)
