@@ -25,6 +25,9 @@ internal static class Nightly
     /// <summary>Tests against a real Kubernetes API server and controller manager.</summary>
     internal const string Kubernetes = "kubernetes";
 
+    /// <summary>Tests that lose each data center of a cluster in turn.</summary>
+    internal const string Sites = "sites";
+
     /// <summary>The test that grows a cluster to thirty processes.</summary>
     internal const string Growth = "growth";
 

@@ -64,7 +64,7 @@ public sealed class ClusterPageTests
         terminal.Take("data-centres.md", "torc copies");
         fifth.Kill();
         Wait.UntilHolds(() => terminal.Run("torc cli set user:1 ada"));
-        terminal.Take("data-centres.md", "torc status", until: @"\d s ");
+        terminal.Take("data-centres.md#monitoring-replication-lag", "torc status", until: @"\d s ");
     }
 
     [SystemFact]

@@ -34,6 +34,9 @@ internal sealed class PageTerminal : IDisposable
     /// <summary>The port for Redis clients of the node that commands go to.</summary>
     internal int Port { get; set; }
 
+    /// <summary>A pattern for progress lines that only a slow run prints, and that pages therefore omit.</summary>
+    internal string? ProgressLines { get; init; }
+
     /// <summary>What is exported in this terminal.</summary>
     internal Dictionary<string, string> Variables { get; } = [];
 
@@ -140,6 +143,7 @@ internal sealed class PageTerminal : IDisposable
         Dictionary<string, string> shownOf = _realOf.Reverse().DistinctBy(static pair => pair.Value).ToDictionary(static pair => pair.Value, static pair => pair.Key);
         shownOf[$"dotnet {TorcProcess.Executable}"] = "torc";
         string[] lines = [.. Regex.Matches(Translate(output, shownOf, keepsColumns: true), @"(?m)^.*\S").Select(static line => line.Value)];
+        lines = [.. lines.Where(line => ProgressLines is null || !Regex.IsMatch(line, ProgressLines))];
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             page.Rewrite(shown, lines);
         else

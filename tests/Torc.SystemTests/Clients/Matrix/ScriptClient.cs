@@ -36,6 +36,8 @@ internal sealed class ScriptClient : IMatrixClient
         return await _process.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException($"the client ended: {await _errors}");
     }
 
+    internal string Ask(string line, TimeSpan patience) => AskAsync(line).WaitAsync(patience).GetAwaiter().GetResult();
+
     public void Dispose()
     {
         _process.Kill(entireProcessTree: true);

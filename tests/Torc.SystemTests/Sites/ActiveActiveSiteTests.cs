@@ -1,0 +1,62 @@
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Sites;
+
+/// <summary>Follows the guide's steps for two sites with an active-active database.</summary>
+[Trait(Nightly.Trait, Nightly.Sites)]
+public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
+{
+    private const string Guide = "data-centres.md";
+    private const CommandKinds ServedAlone = CommandKinds.All & ~CommandKinds.QueuesAndTransactions;
+
+    [SystemFact]
+    public void Each_site_serves_sessions_without_the_other_and_the_queue_waits()
+    {
+        using var cluster = new SiteCluster("east:3,west:3", output);
+        cluster.StartAll();
+        using PageTerminal terminal = cluster.OpenTerminal();
+        terminal.Take(Guide, "torc keyspace");
+        using var application = new SiteApplication(cluster, hasStickySessions: true);
+        application.ShouldServeEverything(cluster.Sites);
+
+        // With two sites, one cut isolates both.
+        cluster.CutOff(cluster.Sites[1]);
+        Parallel.ForEach(cluster.Sites, static site => site.ShouldServeOnly(ServedAlone));
+        application.ShouldServeSessions(cluster.Sites);
+        terminal.Take(Guide, "redis-cli -p 6379 hset");
+        terminal.Take(Guide, "redis-cli -p 6382 hset");
+        cluster.Heal();
+        application.ShouldServeEverything(cluster.Sites);
+        foreach (TorcNode node in cluster.Nodes)
+            Wait.UntilHolds(() => ReadOwnCopy(node, "user:1").ShouldBe(["city", "paris"]), SiteCluster.Patience);
+        terminal.Take(Guide, "redis-cli -p 6379 hgetall");
+        terminal.Take(Guide, "torc conflicts", until: "user:1");
+
+        foreach (Site lost in cluster.Sites)
+        {
+            Site survivor = cluster.Sites.Single(site => site != lost);
+            cluster.Kill(lost);
+            survivor.ShouldServeOnly(ServedAlone);
+            application.ShouldServeSessions(survivor);
+            cluster.Start(lost);
+            cluster.WaitUntilReady();
+            application.ShouldServeEverything(cluster.Sites);
+        }
+        application.ShouldHaveLostNothing(output);
+
+        cluster.Kill(cluster.Sites[1]);
+        SiteCluster.WaitUntilAllowed(cluster.Sites[0], "FAILOVER", cluster.Sites[1]);
+        terminal.Run("torc failover --lost west --yes");
+        cluster.Sites[0].ShouldServeOnly(CommandKinds.All);
+    }
+
+    private static string[] ReadOwnCopy(TorcNode node, string key)
+    {
+        using RespClient client = node.Connect();
+        client.Text("TORC.CONSISTENCY", "READ", "LOCAL_ONE").ShouldBe("OK");
+        return [.. client.Call("HGETALL", key).Items.Select(static item => item.Text)];
+    }
+}

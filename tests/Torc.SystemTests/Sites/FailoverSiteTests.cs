@@ -1,0 +1,91 @@
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Sites;
+
+/// <summary>Follows the guide's steps for failover and failback. Clients keep trying both sites throughout.</summary>
+[Trait(Nightly.Trait, Nightly.Sites)]
+public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
+{
+    private const string Guide = "data-centres.md";
+    private readonly SiteCluster _cluster = new("east:3,west:3", output);
+
+    private Site East => _cluster.Sites[0];
+
+    private Site West => _cluster.Sites[1];
+
+    [SystemFact]
+    public void Each_site_is_declared_lost_and_added_again_without_losing_a_write()
+    {
+        _cluster.StartAll();
+        using PageTerminal terminal = _cluster.OpenTerminal();
+        using var application = new SiteApplication(_cluster);
+        application.ShouldServeEverything(East, West);
+
+        _cluster.CutOff(West);
+        Parallel.ForEach(_cluster.Sites, static site => site.ShouldServeOnly(CommandKinds.LocalStrings));
+        _cluster.Heal();
+        application.ShouldServeEverything(East, West);
+
+        LoseWestByKillingIt(terminal, application);
+        LoseEastWhileItRuns(terminal, application);
+        application.ShouldHaveLostNothing(output);
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    private void LoseWestByKillingIt(PageTerminal terminal, SiteApplication application)
+    {
+        _cluster.Kill(West);
+        East.ShouldServeOnly(CommandKinds.LocalStrings);
+        SiteCluster.WaitUntilAllowed(East, "FAILOVER", West);
+        terminal.Take(Guide, "redis-cli lpush");
+        terminal.Take(Guide, "torc status | grep -A 2 'Data center'", until: "torc failover --lost west");
+        terminal.Take(Guide, "torc failover");
+        application.ShouldServeEverything(East);
+
+        _cluster.Start(West);
+        West.ShouldBeFenced();
+        terminal.Take(Guide, "redis-cli -p 6382 get");
+
+        RestartEmpty(West, survivor: East);
+        terminal.Take(Guide, "torc failback", varies: @"(?<=:)738[234]"); // the nodes ask to join in any order
+        application.ShouldServeEverything(East, West);
+    }
+
+    private void LoseEastWhileItRuns(PageTerminal terminal, SiteApplication application)
+    {
+        terminal.Port = West.Nodes[0].Port;
+        _cluster.CutOff(East);
+        SiteCluster.WaitUntilAllowed(West, "FAILOVER", East);
+        terminal.Run("echo no | torc failover --lost east", exitCode: 1).ShouldContain("nothing was changed");
+        West.ShouldServeOnly(CommandKinds.LocalStrings);
+        terminal.Run("echo yes | torc failover --lost east");
+        application.ShouldServeEverything(West);
+        East.ShouldServeOnly(CommandKinds.LocalStrings);
+        using RespClient stranded = East.Nodes[0].Connect();
+        stranded.Text("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("OK");
+        stranded.Text("SET", "discarded", "1").ShouldBe("OK");
+
+        _cluster.Heal();
+        East.ShouldBeFenced();
+        stranded.Text("SET", "discarded", "2").ShouldStartWith("UNAVAILABLE this node was declared lost");
+
+        RestartEmpty(East, survivor: West);
+        terminal.Run("torc failback east --yes");
+        application.ShouldServeEverything(East, West);
+        using RespClient returned = East.Nodes[0].Connect();
+        returned.Text("GET", "discarded").ShouldBeNull();
+    }
+
+    private void RestartEmpty(Site site, Site survivor)
+    {
+        _cluster.Kill(site);
+        foreach (TorcNode node in site.Nodes)
+            Directory.Move(node.Directory, node.Directory + ".lost");
+        _cluster.Start(site);
+        SiteCluster.WaitUntilAllowed(survivor, "FAILBACK", site);
+    }
+}
