@@ -27,7 +27,7 @@ public abstract record OperatorRequest
         /// <summary>The plan that the operator was shown, and the map on which it is based.</summary>
         public (ClusterMap Map, PlacementPlan Plan)? Shown { get; init; }
 
-        /// <summary>Plans again only for another map, because the control plane does nothing else meanwhile.</summary>
+        /// <summary>Plans again only if the map has changed, because planning blocks the control plane.</summary>
         internal PlacementPlan PlanFor(ClusterMap map) =>
             Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOfOperator(map, Request);
     }

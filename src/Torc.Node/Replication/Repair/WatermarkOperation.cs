@@ -96,7 +96,7 @@ internal sealed class WatermarkOperation : Operation
         }
         // What this node has said itself is durable before anybody goes on because of it.
         Shard.Outbox.Observe(Shard.GcWatermarks.EndOffset);
-        // Pulls between sites take seconds. A replica that has finished would meanwhile start a rival attempt.
+        // Pulls between sites take seconds, during which a finished replica would start a competing attempt.
         bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
         foreach (ushort node in _agreement.Asked)
         {
