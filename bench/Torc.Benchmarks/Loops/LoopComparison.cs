@@ -97,7 +97,7 @@ internal static class LoopComparison
             var live = new LiveSettings(settings, () => settings);
             var tls = new NodeTls(live, TlsPolicy.Load(settings), NullLogger.Instance, fate.Fail);
             var host = new NodeHost(live, 0, home, clients, transport, fate, NullLoggerFactory.Instance) { UnauthenticatedPeersMax = 1, Tls = tls };
-            host.Recover();
+            host.Recover(isCanceled: static () => false);
             host.Start();
             SpinWait.SpinUntil(() => host.View.Refusal is null, Patience);
             _loops = [.. Enumerable.Range(0, loops).Select(transport.LoopFor)];

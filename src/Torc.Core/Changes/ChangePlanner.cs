@@ -44,7 +44,7 @@ public static class ChangePlanner
                 + "Assign replicas to another data center first.";
         if (refusal is not null)
             return PlacementPlan.Refused(refusal);
-        draft.Voters = VoterChoice.Choose(draft.Nodes, map.Voters);
+        draft.Voters = VoterChoice.Choose(draft.Nodes, map.Voters, map.Level);
         List<int>[] present = PresentSets(draft);
         return request switch
         {

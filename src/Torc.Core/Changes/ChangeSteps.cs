@@ -56,7 +56,7 @@ public static class ChangeSteps
             draft.PartitionEpochs[partition] = draft.Epoch;
         }
         if (draft.Moves.All(move => move is null))
-            draft.Voters = VoterChoice.Choose([.. Staying(draft.Nodes)], draft.Voters);
+            draft.Voters = VoterChoice.Choose([.. Staying(draft.Nodes)], draft.Voters, draft.Level);
         return draft.ToMap();
     }
 
@@ -101,7 +101,8 @@ public static class ChangeSteps
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.Epoch = map.Epoch + RecoveryEpochs;
-        draft.Voters = VoterChoice.Choose([.. map.Nodes.Where(node => !lost.Contains(node.Id))], map.Voters);
+        draft.Voters =
+            VoterChoice.Choose([.. map.Nodes.Where(node => !lost.Contains(node.Id))], map.Voters, map.Level);
         return draft.ToMap();
     }
 
@@ -215,7 +216,7 @@ public static class ChangeSteps
         NodeInfo[] leaving = [.. draft.Nodes.Where(node => node.IsGoing)];
         draft.Removed = [.. draft.Removed.Concat(leaving.Select(node => new RemovedNode(node.Id, node.Birth))).OrderBy(node => node.Id)];
         draft.Nodes = [.. Staying(draft.Nodes)];
-        draft.Voters = VoterChoice.Choose(draft.Nodes, draft.Voters);
+        draft.Voters = VoterChoice.Choose(draft.Nodes, draft.Voters, draft.Level);
         return draft.ToMap();
     }
 }

@@ -134,7 +134,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         draft.Nodes = Array.ConvertAll(draft.Nodes, node => Survives(node.Id)
             ? node with { State = NodeState.Normal, Birth = alive[node.Id].Birth }
             : node with { State = NodeState.Gone });
-        draft.Voters = VoterChoice.Choose(draft.Nodes, map.Voters);
+        draft.Voters = VoterChoice.Choose(draft.Nodes, map.Voters, map.Level);
         foreach (int partition in Partitions)
         {
             ushort[] staying = SurvivorsOf(partition);

@@ -165,6 +165,9 @@ public static class ClusterLevel
     /// <summary>From this level on updates and write batches can commit in one round trip between sites.</summary>
     public const byte SiteRounds = 9;
 
+    /// <summary>From this level on a cluster has three voters if five would not survive the loss of a site.</summary>
+    public const byte SiteVoters = 9;
+
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 

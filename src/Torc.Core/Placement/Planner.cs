@@ -36,7 +36,7 @@ public static class Planner
             Copies = copies,
             Nodes = sorted,
             Removed = [],
-            Voters = VoterChoice.Choose(sorted, []),
+            Voters = VoterChoice.Choose(sorted, [], level),
             Keyspaces = [.. keyspaces.OrderBy(keyspace => keyspace.Id)],
             Replicas = [.. chosen.Select(indices => indices.Select(index => sorted[index].Id).ToArray())],
             Moves = new ReplicaMove?[partitionCount],

@@ -15,8 +15,10 @@ public static class VoterChoice
     /// <summary>Ids in ascending order.</summary>
     /// <param name="nodes">The members; those that join are not chosen unless there are no others, those that leave while there are enough others, those that are gone for ever not either.</param>
     /// <param name="present">Who votes now.</param>
+    /// <param name="level">The map's level. Nodes of all releases must choose the same voters for a first map.</param>
     /// <param name="mayGrow">More may vote than now: whoever asks has seen that all live. A map alone does not tell, and one that is dead would only be waited for.</param>
-    public static ushort[] Choose(IReadOnlyList<NodeInfo> nodes, IReadOnlyList<ushort> present, bool mayGrow = false)
+    public static ushort[] Choose(
+        IReadOnlyList<NodeInfo> nodes, IReadOnlyList<ushort> present, byte level, bool mayGrow = false)
     {
         List<NodeInfo> open = [.. nodes.Where(node => node.State == NodeState.Normal)];
         NodeInfo[] able = [.. nodes.Where(node => node.State is not (NodeState.Joining or NodeState.Gone))];
@@ -37,7 +39,8 @@ public static class VoterChoice
             chosen.Add(next);
             open.Remove(next);
         }
-        if (!SurviveAnyDataCentre(chosen) && SurviveAnyDataCentre([.. chosen.Take(FewNodes)]))
+        if (level >= ClusterLevel.SiteVoters
+            && !SurviveAnyDataCentre(chosen) && SurviveAnyDataCentre([.. chosen.Take(FewNodes)]))
             chosen = chosen[..FewNodes];
         return [.. chosen.Select(node => node.Id).Order()];
     }

@@ -157,6 +157,8 @@ internal sealed class LoopNode
     /// <summary>How often other nodes asked this one for a row or its digest.</summary>
     public int TimesAsked { get; private set; }
 
+    public int ForwardsReceived { get; private set; }
+
     /// <summary>How many messages for subscribers other nodes sent to this one.</summary>
     public int PublicationsReceived { get; private set; }
 
@@ -314,6 +316,7 @@ internal sealed class LoopNode
     private void Receive(ushort from, in PeerMessage message)
     {
         HeartbeatsReceived += message.Kind == PeerMessageKind.Heartbeat ? 1 : 0;
+        ForwardsReceived += message.Kind == PeerMessageKind.Forward ? 1 : 0;
         TimesAsked += message.Kind == PeerMessageKind.Read ? 1 : 0;
         if (message.Partition == PeerFrame.ControlPartition)
         {

@@ -202,7 +202,7 @@ public static class ChangeDriver
         // This runs on every tick. The number of voters is odd, so it can only grow by two.
         if (map.Voters.Count % 2 == 1 && map.Voters.Count + 2 > Math.Min(map.Nodes.Count, ClusterMap.VotersMax))
             return null;
-        ushort[] voters = VoterChoice.Choose(map.Nodes, map.Voters, mayGrow: true);
+        ushort[] voters = VoterChoice.Choose(map.Nodes, map.Voters, map.Level, mayGrow: true);
         return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive) ? ChangeSteps.Vote(map, voters) : null;
     }
 

@@ -15,7 +15,7 @@ public sealed class VoterChoiceTests
     [InlineData(5, 5)]
     [InlineData(60, 5)]
     public void Are_an_odd_number_up_to_five(int nodes, int voters) =>
-        VoterChoice.Choose(SampleCluster.Nodes(nodes), []).Length.ShouldBe(voters);
+        Choose(SampleCluster.Nodes(nodes), []).Length.ShouldBe(voters);
 
     [Fact]
     public void No_data_centre_and_no_rack_holds_more_than_its_part()
@@ -23,7 +23,7 @@ public sealed class VoterChoiceTests
         for (ulong seed = 0; seed < 200; seed++)
         {
             NodeInfo[] nodes = SampleCluster.Random(new SeededRandom(seed));
-            ushort[] voters = VoterChoice.Choose(nodes, []);
+            ushort[] voters = Choose(nodes, []);
             voters.ShouldBe(voters.Order());
             int[] perCentre = [.. nodes.GroupBy(node => node.DataCentre).Select(centre => centre.Count(node => voters.Contains(node.Id)))];
             foreach (IGrouping<string, NodeInfo> centre in nodes.GroupBy(node => node.DataCentre))
@@ -40,10 +40,10 @@ public sealed class VoterChoiceTests
     public void Who_votes_stays_and_who_joins_or_leaves_does_not_vote()
     {
         NodeInfo[] nodes = SampleCluster.Nodes(7);
-        VoterChoice.Choose(nodes, [2, 3, 4, 5, 6]).ShouldBe([2, 3, 4, 5, 6]);
+        Choose(nodes, [2, 3, 4, 5, 6]).ShouldBe([2, 3, 4, 5, 6]);
         nodes[3] = nodes[3] with { State = NodeState.Leaving };
         nodes[0] = nodes[0] with { State = NodeState.Joining };
-        VoterChoice.Choose(nodes, [2, 3, 4, 5, 6]).ShouldBe([1, 2, 4, 5, 6]);
+        Choose(nodes, [2, 3, 4, 5, 6]).ShouldBe([1, 2, 4, 5, 6]);
     }
 
     [Fact]
@@ -52,8 +52,8 @@ public sealed class VoterChoiceTests
         NodeInfo[] nodes = SampleCluster.Nodes(4);
         nodes[0] = nodes[0] with { State = NodeState.Leaving };
         nodes[3] = nodes[3] with { State = NodeState.Joining };
-        VoterChoice.Choose(nodes, [0, 1, 2]).ShouldBe([0, 1, 2]);
-        VoterChoice.Choose(nodes[..2], [0]).ShouldBe([1], "two that vote are no better than one");
+        Choose(nodes, [0, 1, 2]).ShouldBe([0, 1, 2]);
+        Choose(nodes[..2], [0]).ShouldBe([1], "two that vote are no better than one");
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class VoterChoiceTests
         NodeInfo[] nodes = SampleCluster.Nodes(3);
         nodes[1] = nodes[1] with { State = NodeState.Gone };
         nodes[2] = nodes[2] with { State = NodeState.Gone };
-        VoterChoice.Choose(nodes, [0]).ShouldBe([0]);
+        Choose(nodes, [0]).ShouldBe([0]);
     }
 
     [Fact]
@@ -88,9 +88,12 @@ public sealed class VoterChoiceTests
         NodeInfo[] nodes =
             [.. SampleCluster.Nodes(sites.Length).Select(node => node with { DataCentre = $"{sites[node.Id]}" })];
 
-        ushort[] voters = VoterChoice.Choose(nodes, []);
+        ushort[] voters = Choose(nodes, []);
 
         voters.Length.ShouldBe(count);
         voters.CountBy(voter => sites[voter]).Max(static site => site.Value).ShouldBe(count / 2);
     }
+
+    private static ushort[] Choose(NodeInfo[] nodes, ushort[] present) =>
+        VoterChoice.Choose(nodes, present, ClusterLevel.Newest);
 }

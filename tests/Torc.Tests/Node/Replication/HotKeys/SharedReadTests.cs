@@ -107,6 +107,7 @@ public sealed class SharedReadTests
         node.Call(["ZADD", "k", .. Enumerable.Range(0, 3_000).SelectMany(static member => (string[])[$"{member}", $"m{member}"])]).ShouldBe(":3000");
         _cluster.Heat(node, "ZRANGE k 0 0");
         long spared = node.Node.HotKeys.Coalescing.Reads;
+        int[] before = [.. Enumerable.Range(0, 5).Select(other => _cluster[other].ForwardsReceived)];
 
         node.SendAll("ZRANGE k 0 0".Times(10));
         for (int member = 10; member < 19; member++)
@@ -115,7 +116,7 @@ public sealed class SharedReadTests
 
         node.TakeOutput().ShouldBe(string.Join(' ', [.. "*1 $2 m0".Times(10), .. Enumerable.Range(10, 9).Select(static rank => $":{rank}")]));
         (node.Node.HotKeys.Coalescing.Reads - spared).ShouldBe(9);
-        node.ReplicasOf("k").ShouldAllBe(replica => _cluster[replica].Node.Keys.Hits >= 3);
+        node.ReplicasOf("k").ShouldAllBe(replica => _cluster[replica].ForwardsReceived - before[replica] >= 3);
     }
 
     [Fact]
