@@ -54,14 +54,12 @@ public static class CapacityRun
     private static CapacityResult? Bisect(CapacityTrial trial, double high)
     {
         CapacityResult? best = null;
-        double low = 0;
-        for (int step = 0; step < BisectionSteps; step++)
+        RateSearch.Bisect(0, high, BisectionSteps, rate =>
         {
-            double rate = (low + high) / 2;
             CapacityResult? met = trial.Run(rate);
-            (low, high) = met is null ? (low, rate) : (rate, high);
             best = met ?? best;
-        }
+            return met is not null;
+        });
         return best;
     }
 

@@ -27,17 +27,12 @@ internal sealed class ForecastTrial
     private LoadClients Clients { get; }
 
     /// <summary>Narrows a range of rates whose low end meets the latency and whose high end misses it.</summary>
-    public (double Low, double High) Bisect(double low, double high, int steps, int p99Ms)
-    {
-        for (int step = 0; step < steps; step++)
+    public (double Low, double High) Bisect(double low, double high, int steps, int p99Ms) =>
+        RateSearch.Bisect(low, high, steps, rate =>
         {
-            double rate = (low + high) / 2;
             _cluster.Run(WarmUp(rate));
-            bool isMet = Clients.TakeTally().P99Micros <= p99Ms * Instant.MicrosPerMs;
-            (low, high) = isMet ? (rate, high) : (low, rate);
-        }
-        return (low, high);
-    }
+            return Clients.TakeTally().P99Micros <= p99Ms * Instant.MicrosPerMs;
+        });
 
     /// <summary>Changes the rate and lets the cluster settle. Returns the microseconds to measure for.</summary>
     private long WarmUp(double perSecond)
