@@ -489,10 +489,13 @@ internal sealed class ClientConnection : IRequestSource
         backlog.Add(() =>
         {
             EndAdmissionWait();
+            backlog.OnTurn(CountInFlight, InputPacer.InFlightMax(_session.Node.Options.PipelinedCommandsMax));
             turn.SetResult();
         });
         return turn.Task.WaitAsync(_ending.Token);
     }
+
+    private int CountInFlight() => IsClosed ? 0 : _session.Outstanding;
 
     private void EndAdmissionWait()
     {

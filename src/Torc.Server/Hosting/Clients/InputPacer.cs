@@ -33,6 +33,9 @@ internal struct InputPacer
     internal static int CommandsMax(InputBacklog? backlog) =>
         backlog is { IsEmpty: false } ? CommandsPerTurn : int.MaxValue;
 
+    /// <summary>Turns use only half of the pipeline budget, so that their shares stay large.</summary>
+    internal static int InFlightMax(int pipelinedCommandsMax) => Math.Max(pipelinedCommandsMax / 2, CommandsPerTurn);
+
     /// <summary>Returns true if the caller has to wait in the backlog before it offers this input again.</summary>
     internal bool TryDefer(InputBacklog backlog, long inputBytes)
     {

@@ -193,15 +193,20 @@ internal sealed class EventLoop : IDisposable
         try
         {
             using ISocketQueue queue = (_ringBuffers > 0 ? RingQueue.TryOpen(this, _ringBuffers, _wakeUp.Descriptor) : null) ?? (ISocketQueue)new EpollQueue(this, _wakeUp.Descriptor);
+            using var backlogTimer = new Timer(_ => WakeUpSoon());
             _queue = queue;
             _started.Set();
             while (!_stopping)
             {
                 queue.Wait();
                 RunPosted();
-                Backlog.RunRound();
+                Backlog.RunRound(Now.MonotonicMicros);
                 RunDeferred();
-                if (!Backlog.IsEmpty)
+                if (Backlog.IsEmpty)
+                    continue;
+                if (Backlog.IsPaused())
+                    backlogTimer.Change(InputBacklog.PausePollMs, Timeout.Infinite);
+                else
                     WakeUpSoon();
             }
         }

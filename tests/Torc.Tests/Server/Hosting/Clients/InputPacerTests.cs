@@ -57,6 +57,29 @@ public sealed class InputPacerTests
     }
 
     [Fact]
+    public void Turns_pause_until_earlier_ones_are_answered_or_no_longer_recent()
+    {
+        int[] inFlight = [100, 100, 100, 100, 100, 100];
+        foreach (int connection in Enumerable.Range(0, inFlight.Length))
+        {
+            _backlog.Add(() =>
+            {
+                _turns.Add(connection);
+                _backlog.OnTurn(() => inFlight[connection], inFlightMax: 200);
+                _backlog.Charge(InputBacklog.BytesPerRound);
+            });
+        }
+
+        RunRounds(10);
+        _turns.ShouldBe([0, 1]);
+        inFlight[1] = 0;
+        RunRounds(10);
+        _turns.ShouldBe([0, 1, 2]);
+        RunRounds(10, InputBacklog.RecentMicros);
+        _turns.ShouldBe([0, 1, 2, 3, 4]);
+    }
+
+    [Fact]
     public async Task A_pipeline_behind_a_backlog_runs_in_turns_and_in_order()
     {
         int[] numbers = [.. Enumerable.Range(1, 3 * InputPacer.CommandsPerTurn)];
@@ -96,9 +119,9 @@ public sealed class InputPacerTests
         Flood(connection, bytesPerTurn);
     });
 
-    private void RunRounds(int count)
+    private void RunRounds(int count, long nowMicros = 0)
     {
         for (int round = 0; round < count; round++)
-            _backlog.RunRound();
+            _backlog.RunRound(nowMicros);
     }
 }
