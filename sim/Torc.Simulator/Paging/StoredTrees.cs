@@ -39,7 +39,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
     {
         for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
         {
-            for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+            for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
             {
                 if (shard.Store.Counts(keyspace, partition).Records > 0)
                     WalkRows(keyspace, partition);

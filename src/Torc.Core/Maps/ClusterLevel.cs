@@ -195,5 +195,8 @@ public static class ClusterLevel
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 
+    /// <summary>From this level on a map can hold change feeds, and nodes replicate their outboxes.</summary>
+    public const byte Feeds = 9;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

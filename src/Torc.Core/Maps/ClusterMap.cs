@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Core.Feeds;
 
 namespace Torc.Core.Maps;
 
@@ -53,6 +54,7 @@ public sealed class ClusterMap
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
         Failovers = draft.Failovers;
+        Feeds = draft.Feeds;
         IsFailingOver = Nodes.Any(node => node.State == NodeState.Gone && Failovers.HasLost(node.Birth));
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
@@ -119,6 +121,8 @@ public sealed class ClusterMap
     public ReadOnlyMemory<byte> Scaling { get; }
 
     public FailoverHistory Failovers { get; }
+
+    public FeedTable Feeds { get; }
 
     /// <summary>The change in progress is a failover, so the map still lists the lost nodes, as gone.</summary>
     public bool IsFailingOver { get; }

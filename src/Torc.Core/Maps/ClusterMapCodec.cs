@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Unicode;
+using Torc.Core.Feeds;
 using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
@@ -22,7 +23,7 @@ namespace Torc.Core.Maps;
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
 ///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
-///  then, users, indexes, scaling and failovers, up to the last that is not empty: length 4, bytes
+///  then, users, indexes, scaling, failovers and feeds, up to the last that is not empty: length 4, bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -65,7 +66,8 @@ internal static class ClusterMapCodec
             if (move is not null)
                 WriteSet(to, move.Replicas);
         }
-        ReadOnlyMemory<byte>[] blobs = [map.Users, map.Indexes, map.Scaling, map.Failovers.Encode()];
+        ReadOnlyMemory<byte>[] blobs =
+            [map.Users, map.Indexes, map.Scaling, map.Failovers.Encode(), FeedTableCodec.Encode(map.Feeds)];
         int written = Array.FindLastIndex(blobs, static blob => !blob.IsEmpty) + 1;
         if (!map.Places.AreOwn || written > 0)
             to.Write(map.Places.All);
@@ -170,9 +172,16 @@ internal static class ClusterMapCodec
         draft.Scaling = from.ReadBlob().ToArray();
         if (from.Complete)
             return !draft.Scaling.IsEmpty;
-        if (!FailoverHistory.TryDecode(from.ReadBlob(), out FailoverHistory? failovers))
+        ReadOnlySpan<byte> history = from.ReadBlob();
+        if (FailoverHistory.TryDecode(history, out FailoverHistory? failovers))
+            draft.Failovers = failovers;
+        else if (!history.IsEmpty)
             return false;
-        draft.Failovers = failovers;
+        if (from.Complete)
+            return !history.IsEmpty;
+        if (!FeedTableCodec.TryDecode(from.ReadBlob(), out FeedTable? feeds))
+            return false;
+        draft.Feeds = feeds;
         return true;
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Core.Feeds;
 
 namespace Torc.Core.Maps;
 
@@ -31,6 +32,8 @@ internal sealed class ClusterMapDraft
 
     public FailoverHistory Failovers { get; set; } = FailoverHistory.None;
 
+    public FeedTable Feeds { get; set; } = FeedTable.None;
+
     /// <summary>Per partition its node ids.</summary>
     public required ushort[][] Replicas { get; init; }
 
@@ -57,6 +60,7 @@ internal sealed class ClusterMapDraft
             Indexes = map.Indexes,
             Scaling = map.Scaling,
             Failovers = map.Failovers,
+            Feeds = map.Feeds,
             Replicas = new ushort[map.PartitionCount][],
             Moves = new ReplicaMove?[map.PartitionCount],
             PartitionEpochs = new ulong[map.PartitionCount],

@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
@@ -24,6 +25,8 @@ internal static class ClusterMapRules
             return "the autoscaler state exceeds the size limit of the cluster level";
         if (map.Failovers.Id != 0 && map.Level < ClusterLevel.Failovers)
             return "the cluster level does not support failovers";
+        if (!FeedTableCodec.IsValidIn(map))
+            return "a feed is invalid, or the cluster level does not support feeds";
         ulong fenceEpochMax = map.Level < ClusterLevel.KeyspaceFences ? 0 : map.Epoch;
         if (Array.Exists(map.Keyspaces, keyspace => keyspace.FenceEpoch > fenceEpochMax))
             return "a fence has a future epoch, or the cluster level does not support fences";

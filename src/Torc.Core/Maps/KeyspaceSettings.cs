@@ -13,6 +13,15 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>Users' keyspaces are 0 to 15.</summary>
     public const int UserKeyspacesMax = 16;
 
+    /// <summary>
+    /// Holds the outboxes of change feeds. Its rows are replicated, repaired and committed like those of a database,
+    /// but clients cannot select it, and it has no settings, flushes, eviction or notifications.
+    /// </summary>
+    public const byte OutboxId = UserKeyspacesMax;
+
+    /// <summary>The keyspaces below this number hold ordinary rows: the databases, and the outboxes.</summary>
+    public const int DataKeyspacesMax = OutboxId + 1;
+
     /// <summary>Records of this node only: the parts of values that no single record holds.</summary>
     public const byte PartsId = 252;
 

@@ -28,7 +28,8 @@ public sealed class LayerTests
         ["Cells"] = ["Clocks"],
         ["Spooling"] = ["Cells"],
         ["Replication"] = ["Clocks"],
-        ["Maps"] = ["Replication"],
+        ["Maps"] = ["Feeds", "Replication"],
+        ["Feeds"] = ["Cells", "Clocks", "Maps"], // a map holds its feeds, whose keys have slots
         ["Placement"] = ["Maps"],
         ["Changes"] = ["Maps", "Placement", "Replication"],
         ["Membership"] = ["Changes", "Maps", "Placement"],

@@ -221,6 +221,9 @@ public sealed class ChangeCoordinator
                 Report(request, ClusterRequestState.Refused,
                     "The command cannot be applied to the current indexes (see FT._LIST).");
                 break;
+            case OperatorRequest.ChangeFeeds change:
+                ProposeFeeds(request, change.After(map), now);
+                break;
             case OperatorRequest.ChangeScaling change:
                 Submit(request, ScalingSteps.SetPolicy(map, change.After(ScalingState.Of(map).Policy), change.Note), now);
                 break;
@@ -235,6 +238,14 @@ public sealed class ChangeCoordinator
                 Report(request, ClusterRequestState.Refused, "No cluster change is in progress.");
                 break;
         }
+    }
+
+    private void ProposeFeeds(ClusterRequest request, ClusterMap? next, Instant now)
+    {
+        if (next is null)
+            Report(request, ClusterRequestState.Refused, "The feeds have changed (see TORC.FEED LIST).");
+        else
+            Submit(request, next, now);
     }
 
     private void ProposeFailover(ClusterRequest request, PlacementPlan plan, ClusterMap map, Instant now)

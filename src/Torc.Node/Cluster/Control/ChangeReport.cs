@@ -61,6 +61,10 @@ public abstract record OperatorRequest
     /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
     public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> After) : OperatorRequest;
 
+    /// <summary>Adds, advances or removes a change feed.</summary>
+    /// <param name="After">Returns the map that is to follow the given one, or null to refuse the request.</param>
+    public sealed record ChangeFeeds(Func<ClusterMap, ClusterMap?> After) : OperatorRequest;
+
     /// <summary>Another policy for the controller, also while a change is under way.</summary>
     /// <param name="After">The one that is to follow a map's.</param>
     /// <param name="Note">What the controller keeps of it.</param>

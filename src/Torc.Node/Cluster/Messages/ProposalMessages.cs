@@ -101,6 +101,6 @@ public readonly ref struct ProposalRefusal
             Key = reader.ReadBlob(),
             Acceptor = reader.Remaining > 0 ? reader.ReadUInt16() : null,
         };
-        return reader.Complete && message.Keyspace < KeyspaceSettings.UserKeyspacesMax;
+        return reader.Complete && message.Keyspace < KeyspaceSettings.DataKeyspacesMax;
     }
 }

@@ -61,7 +61,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
             IsPromised = (flags & PromisedFlag) != 0,
             IsAccess = (flags & AccessFlag) != 0,
         };
-        return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.UserKeyspacesMax || key.IsRecord)
+        return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.DataKeyspacesMax || key.IsRecord)
             && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
     }
 

@@ -80,7 +80,7 @@ internal sealed class RequestRouting(Shard shard)
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request)
             && request.Owner is null or OrderCommand
-        && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
+        && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>
     /// Whether the request's level rules out promises. One-round commands bypass the usual coordinator's queue, so only

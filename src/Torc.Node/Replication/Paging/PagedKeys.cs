@@ -17,7 +17,7 @@ internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 
     public IEnumerable<PendingIoWait> Run()
     {
-        for (_keyspace = 0; _keyspace < KeyspaceSettings.UserKeyspacesMax; _keyspace++)
+        for (_keyspace = 0; _keyspace < KeyspaceSettings.DataKeyspacesMax; _keyspace++)
         {
             foreach (PendingIoWait wait in task.Scan(_keyspace, partition, RecordsPerStep, this))
                 yield return wait;

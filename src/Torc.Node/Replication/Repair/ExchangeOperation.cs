@@ -63,7 +63,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private const int RowFailuresMax = 16;
 
     private static readonly byte[] KeyspaceOrder =
-        [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => (byte)id)];
+        [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id)];
 
     private readonly RangeScan _scan = new(shard);
     private readonly RangeListing _local = new();

@@ -79,9 +79,9 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     {
         if (_isParked || (!_isSweeping && !TryBeginNext()))
             return;
-        while (_keyspace < KeyspaceSettings.UserKeyspacesMax && !HasTombstones(_keyspace))
+        while (_keyspace < KeyspaceSettings.DataKeyspacesMax && !HasTombstones(_keyspace))
             NextKeyspace();
-        if (_keyspace < KeyspaceSettings.UserKeyspacesMax)
+        if (_keyspace < KeyspaceSettings.DataKeyspacesMax)
             SweepRange();
         else
             End();

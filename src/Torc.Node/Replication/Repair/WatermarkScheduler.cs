@@ -190,7 +190,7 @@ internal sealed class WatermarkScheduler(Shard shard)
 
     private bool IsWorthReading(ushort partition, bool isLongAgo)
     {
-        for (int keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+        for (int keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
         {
             PartitionCounts counts = shard.Store.Counts((byte)keyspace, partition);
             long tombstones = counts.Records - counts.Live;

@@ -130,7 +130,7 @@ internal sealed class YoungTombstones(Shard shard)
     public long CountTombstones(ushort partition)
     {
         long tombstones = 0;
-        for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+        for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
         {
             PartitionCounts counts = shard.Store.Counts(keyspace, partition);
             tombstones += counts.Records - counts.Live;

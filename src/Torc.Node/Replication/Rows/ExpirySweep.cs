@@ -74,7 +74,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
         if (parts != default)
             _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), parts));
-        else if (row.HasDeadline && _keyspace != KeyspaceSettings.SystemId)
+        else if (row.HasDeadline && _keyspace < KeyspaceSettings.UserKeyspacesMax)
             shard.Keys.SampleTtl(_keyspace, row.DeadlineMs - shard.Now.WallMs);
     }
 

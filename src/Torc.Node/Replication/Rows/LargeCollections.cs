@@ -75,7 +75,7 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public bool IsStub(ReadOnlySpan<byte> row) => ChunkManifest.IsStub(row);
 
-    public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;
+    public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
     public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
     {

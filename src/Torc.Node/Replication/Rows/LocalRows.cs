@@ -160,7 +160,7 @@ internal sealed class LocalRows(
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
             bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json && (forPart || row.Kind != RowKind.String) : record.Large is null;
-            isToBeLarge &= isRow && IsUserDatabase(key.Keyspace);
+            isToBeLarge &= isRow && IsDataKeyspace(key.Keyspace);
             if (isToBeLarge && store.TryEnlarge(key, record))
             {
                 store.Find(key, finished, out record, out cold);
@@ -290,7 +290,7 @@ internal sealed class LocalRows(
     /// promise nor a watermark stands in its way.
     /// </summary>
     private bool SimplyReplaces(in RecordKey key, in RowView delta, in RowView current) =>
-        !current.IsAbsent && delta.IsWhole && delta.MaxVersion > current.MaxVersion && IsUserDatabase(key.Keyspace)
+        !current.IsAbsent && delta.IsWhole && delta.MaxVersion > current.MaxVersion && IsDataKeyspace(key.Keyspace)
         && promises.IsEmpty && delta.MaxVersion.Stamp > garbage.InEffect(key.Partition);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -349,7 +349,7 @@ internal sealed class LocalRows(
         if (found == FindOutcome.Cold)
             return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
         bool isDamaged = found == FindOutcome.Damaged;
-        if (!IsUserDatabase(key.Keyspace) || !(isDamaged || HasNoRecord(key, current)))
+        if (!IsDataKeyspace(key.Keyspace) || !(isDamaged || HasNoRecord(key, current)))
             return isDamaged ? MergeWithFlushWatermark(key, fetched, record.Place, outbox) with { WasDamaged = true } : Apply(key, fetched, current, record.Place, outbox);
         if (IsPromised(key, fetched, current, outbox, out ApplyResult refused))
             return refused;
@@ -449,7 +449,7 @@ internal sealed class LocalRows(
     /// </summary>
     public static bool IsUnstampedDelete(in RowView row) => IsTombstone(row) && !row.NamesChanges;
 
-    private static bool IsUserDatabase(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;
+    private static bool IsDataKeyspace(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
     /// <summary>
     /// Whether the row is what a key without a record reads as: absent, or the flush watermark's tombstone.
@@ -462,7 +462,7 @@ internal sealed class LocalRows(
     /// that is only partly that old, and keeps it.
     /// </summary>
     private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong floor) =>
-        IsUserDatabase(key.Keyspace) && HasNoRecord(key, current)
+        IsDataKeyspace(key.Keyspace) && HasNoRecord(key, current)
         && (delta.MaxVersion.Stamp <= floor || completeness.IsInSync(key.Partition)
             || completeness.LocalFlags[key.Partition]);
 
@@ -508,7 +508,7 @@ internal sealed class LocalRows(
     /// read before the flush.
     /// </summary>
     private Version NewestIn(byte keyspace, ushort partition) =>
-        !IsUserDatabase(keyspace) ? Version.None : Version.Max(
+        !IsDataKeyspace(keyspace) ? Version.None : Version.Max(
             Version.FromNumber(store.Counts(keyspace, partition).VersionMax),
             Version.Max(promises.Newest, locks.Newest));
 
@@ -596,8 +596,8 @@ internal sealed class LocalRows(
             return ApplyOutcome.Stalled;
         trees.ReadHash(key, current, out RowHashInput before);
         trees.ReadHash(key, row, out RowHashInput after);
-        bool isOfUsers = IsUserDatabase(key.Keyspace), isTombstone = IsTombstone(row);
-        bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
+        bool isData = IsDataKeyspace(key.Keyspace), isTombstone = IsTombstone(row);
+        bool forgets = _isOnlyReplica || (ForgetsDeletes && isData && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
         LostWrites lost = Conflicts.Covers(key.Keyspace) ? Conflicts.Compare(current, row) : default;
@@ -617,11 +617,11 @@ internal sealed class LocalRows(
             awaited.OnStored(key, row.Kind);
             NotifyWatchers(key, row.MaxVersion);
             _damaged.OnStored(key);
-            if (isOfUsers && !isTombstone)
+            if (isData && !isTombstone)
                 store.Cache.CountUse(key.Hash);
-            else if (isOfUsers && !forgets)
+            else if (isData && !forgets)
                 Young.OnStored(key, row.MaxVersion);
-            if (Listener is { } listener && isOfUsers)
+            if (Listener is { } listener && key.Keyspace < KeyspaceSettings.UserKeyspacesMax)
                 listener.OnStored(key.Key, Author, outbox);
         }
         return outcome;
@@ -652,7 +652,7 @@ internal sealed class LocalRows(
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
         ReadOnlySpan<byte> encoded = row.Encoded;
         PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, _isReplicated);
-        if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsUserDatabase(key.Keyspace))
+        if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsDataKeyspace(key.Keyspace))
             parted.OnWrittenWhole(key, row);
         return ApplyOutcomes.Of(outcome);
     }

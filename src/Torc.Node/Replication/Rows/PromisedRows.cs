@@ -48,7 +48,7 @@ internal sealed class PromisedRows(Shard shard) : IRequestOwner
 
     private void RepairByReading(in RecordKey key)
     {
-        if (key.Keyspace >= KeyspaceSettings.UserKeyspacesMax || !_beingRead.Add(Promises.GateOf(key)))
+        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.GateOf(key)))
             return;
         ClusterMap map = shard.View.Map!;
         CommandSpec spec = shard.Commands.Find(InternalCommands.Head)!;

@@ -38,10 +38,10 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     private RowHashBatch Hashes => field ??= new RowHashBatch(_differences);
 
-    /// <summary>Keyspaces whose rows are replicated: the users' and the system's.</summary>
-    public const int Keyspaces = KeyspaceSettings.UserKeyspacesMax + 1;
+    /// <summary>Keyspaces whose rows are replicated: the databases, the outboxes and the system's.</summary>
+    public const int Keyspaces = KeyspaceSettings.DataKeyspacesMax + 1;
 
-    public static byte KeyspaceAt(int index) => index == KeyspaceSettings.UserKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
+    public static byte KeyspaceAt(int index) => index == KeyspaceSettings.DataKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
 
     /// <summary>One bit for each index of <see cref="KeyspaceAt"/> whose keyspace may have records.</summary>
     public static int UsedKeyspaces(ShardStore store)
@@ -169,7 +169,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     /// <summary>Hints are this node's own: no other has the same.</summary>
     private bool IsCompared(byte keyspace) => IsOn && keyspace != KeyspaceSettings.HintsId;
 
-    private static int IndexOf(byte keyspace) => Math.Min((int)keyspace, KeyspaceSettings.UserKeyspacesMax);
+    private static int IndexOf(byte keyspace) => Math.Min((int)keyspace, KeyspaceSettings.DataKeyspacesMax);
 
     private bool HasTree(in RecordKey key) => _trees[IndexOf(key.Keyspace)]?[key.Partition] is not null;
 

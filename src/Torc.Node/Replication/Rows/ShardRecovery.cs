@@ -21,7 +21,7 @@ internal static class ShardRecovery
     {
         for (ushort partition = 0; partition < partitionCount; partition++)
         {
-            for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+            for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
                 shard.Clock.Observe(Version.FromNumber(store.Counts(keyspace, partition).VersionMax));
             shard.Clock.Observe(Version.FromNumber(store.Counts(KeyspaceSettings.SystemId, partition).VersionMax));
             LoadFlushWatermarks(store, disk, shard, completeness, partition);

@@ -810,7 +810,7 @@ public sealed class Shard
     /// <summary>Publishes the keyspace notifications of an acknowledged write.</summary>
     internal void Notify(Request request, KeyEventList events)
     {
-        if (!events.IsEmpty && request.Keyspace != KeyspaceSettings.SystemId)
+        if (!events.IsEmpty && request.Keyspace < KeyspaceSettings.UserKeyspacesMax)
             Notify(request.Keyspace, request.Key, events);
     }
 

@@ -20,7 +20,7 @@ internal sealed class FetchRequest(
     private bool _hasReportedBusy;
 
     public bool IsValid => Math.Max(from.Shard, wanted.Partition) < shard.ClusterPartitionCount
-        && wanted.Keyspace < KeyspaceSettings.UserKeyspacesMax;
+        && wanted.Keyspace < KeyspaceSettings.DataKeyspacesMax;
 
     private RecordKey Key => new(wanted.Keyspace, wanted.Partition, wanted.Key);
 

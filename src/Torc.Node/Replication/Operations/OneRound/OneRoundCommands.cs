@@ -239,7 +239,7 @@ internal sealed class OneRoundCommands(Shard shard)
             ? !request.IsLocal && request.WriteLevel != ConsistencyLevel.EachQuorum
             : shard.View.Map is { } map && AreEnabled(map))
         && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
-        && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
+        && request.Keyspace < KeyspaceSettings.DataKeyspacesMax
         && !IsContended(request.GateKey)
         && !shard.Operations.HasForwardOn(request.GateKey);
 

@@ -74,7 +74,7 @@ internal static class ProposalAcceptor
     }
 
     public static bool IsUserKey(Shard shard, byte keyspace, ushort partition) =>
-        keyspace < KeyspaceSettings.UserKeyspacesMax && partition < shard.ClusterPartitionCount;
+        keyspace < KeyspaceSettings.DataKeyspacesMax && partition < shard.ClusterPartitionCount;
 
     private static bool IsOrphaned(Shard shard, ushort from, Version version, ColdRead? finished) =>
         (finished is not null || shard.View.IsMultiSite) && shard.InDoubt.WasDownSince(from, version);

@@ -1,0 +1,78 @@
+namespace Torc.Core.Feeds;
+
+/// <summary>Which values the entries of a feed contain. The numbers are stored in the cluster map.</summary>
+[Flags]
+public enum FeedValues : byte
+{
+    None = 0,
+    New = 1,
+    Old = 2,
+    Both = New | Old,
+}
+
+/// <summary>A feed only moves forward through these states. The numbers are stored in the cluster map.</summary>
+public enum FeedState : byte
+{
+    /// <summary>Nodes that have this map capture writes. Others may not yet, and the streams may not exist.</summary>
+    Starting = 1,
+
+    /// <summary>Every write is captured, and the existing keys are being added to the feed.</summary>
+    Snapshot = 2,
+
+    Active = 3,
+
+    /// <summary>Nothing is captured or relayed, and the streams and outboxes are being deleted.</summary>
+    Dropping = 4,
+}
+
+/// <summary>A change feed, as the cluster map describes it. Only its state ever changes.</summary>
+/// <param name="Id">The epoch of the map that added the feed, so it is never reused.</param>
+/// <param name="Name">Unique in the cluster, across all databases.</param>
+/// <param name="Database">The number by which clients select the database.</param>
+/// <param name="Place">The keyspace of the database's rows. It is fixed, because SWAPDB is refused.</param>
+/// <param name="Prefix">May be empty.</param>
+public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte Place, byte[] Prefix)
+{
+    public const int NameLengthMax = 64;
+    public const int PrefixBytesMax = 1_024;
+    public const int StreamsMax = 256;
+    public const long DefaultMaxAgeSeconds = 24 * 60 * 60;
+    public const long DefaultMaxBytes = 1L << 30;
+    public const long MaxAgeSecondsMax = 100 * 365 * DefaultMaxAgeSeconds;
+
+    public FeedState State { get; init; } = FeedState.Starting;
+
+    public int Streams { get; init; } = 1;
+
+    public FeedValues Values { get; init; }
+
+    public bool HasSnapshot { get; init; }
+
+    public long MaxAgeSeconds { get; init; } = DefaultMaxAgeSeconds;
+
+    /// <summary>The limit for all streams together.</summary>
+    public long MaxBytes { get; init; } = DefaultMaxBytes;
+
+    /// <summary>
+    /// Each stream is created empty, with the last ID <c>StartMs-0</c>. A lower position, other than 0, belongs to an
+    /// earlier feed of this name, or to the history before a restore.
+    /// </summary>
+    public long StartMs { get; init; }
+
+    public bool IsCapturing => State != FeedState.Dropping;
+
+    /// <summary>The streams exist, so entries can be relayed and read.</summary>
+    public bool HasStreams => State is FeedState.Snapshot or FeedState.Active;
+
+    public string StateName => State.ToString().ToLowerInvariant();
+
+    public string ValuesName => Values.ToString().ToLowerInvariant();
+
+    /// <summary>Names have no colons or braces, so that stream keys can be parsed and have no hash tag.</summary>
+    public static bool IsValidName(string name) => name.Length is > 0 and <= NameLengthMax
+        && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
+
+    /// <summary>Whether a write of the key must be captured for this feed.</summary>
+    public bool Covers(byte place, ReadOnlySpan<byte> key) =>
+        place == Place && IsCapturing && key.StartsWith(Prefix) && !FeedKeys.IsReserved(key);
+}

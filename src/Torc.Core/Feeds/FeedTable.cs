@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using Torc.Core.Maps;
+
+namespace Torc.Core.Feeds;
+
+/// <summary>The feeds of a cluster map, in order of ID. It is immutable.</summary>
+public sealed class FeedTable
+{
+    /// <summary>A write compares its key with the prefix of every feed in its database.</summary>
+    public const int FeedsMax = 64;
+
+    private readonly FeedDefinition[][] _capturingByPlace = [];
+
+    internal FeedTable(ImmutableArray<FeedDefinition> all, long retiredMs)
+    {
+        All = all;
+        RetiredMs = retiredMs;
+        IsEmpty = all.IsEmpty;
+        if (IsEmpty)
+            return;
+        _capturingByPlace = new FeedDefinition[KeyspaceSettings.UserKeyspacesMax][];
+        for (int place = 0; place < _capturingByPlace.Length; place++)
+            _capturingByPlace[place] = [.. all.Where(feed => feed.Place == place && feed.IsCapturing)];
+    }
+
+    public static FeedTable None { get; } = new([], 0);
+
+    /// <summary>Includes the feeds that are being dropped.</summary>
+    public ImmutableArray<FeedDefinition> All { get; }
+
+    public bool IsEmpty { get; }
+
+    /// <summary>No entry ID of a removed feed has a later time, so a new feed starts after it.</summary>
+    public long RetiredMs { get; }
+
+    /// <summary>The feeds that capture writes in the database that is stored at a place.</summary>
+    public ReadOnlySpan<FeedDefinition> At(byte place) =>
+        place < _capturingByPlace.Length ? _capturingByPlace[place] : default;
+
+    /// <summary>Whether a write of the key must be captured for any feed.</summary>
+    public bool Covers(byte place, ReadOnlySpan<byte> key) => !IsEmpty && FirstCovering(place, key) is not null;
+
+    public FeedDefinition? FirstCovering(byte place, ReadOnlySpan<byte> key)
+    {
+        foreach (FeedDefinition feed in At(place))
+        {
+            if (feed.Covers(place, key))
+                return feed;
+        }
+        return null;
+    }
+
+    public FeedDefinition? Find(ulong id)
+    {
+        foreach (FeedDefinition feed in All)
+        {
+            if (feed.Id == id)
+                return feed;
+        }
+        return null;
+    }
+
+    public FeedDefinition? Find(string name) => All.FirstOrDefault(feed => feed.Name == name);
+
+    public FeedDefinition? Find(ReadOnlySpan<byte> name)
+    {
+        foreach (FeedDefinition feed in All)
+        {
+            if (Ascii.Equals(name, feed.Name))
+                return feed;
+        }
+        return null;
+    }
+
+    /// <summary>Finds the feed, in any state, that a stream key belongs to.</summary>
+    public bool TryFindStream(
+        byte place, ReadOnlySpan<byte> key, [NotNullWhen(true)] out FeedDefinition? feed, out int index)
+    {
+        feed = FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out index)
+            && Find(name) is { } named && named.Place == place && index < named.Streams ? named : null;
+        return feed is not null;
+    }
+}

@@ -1,0 +1,42 @@
+using System.Text;
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+
+namespace Torc.Tests.Node.Feeds;
+
+/// <summary>Changes the feeds in the map of a <see cref="LoopCluster"/> directly, without TORC.FEED.</summary>
+internal static class TestFeeds
+{
+    /// <summary>Adds an active feed in database 0, with empty streams.</summary>
+    public static FeedDefinition AddFeed(
+        this LoopCluster cluster, string name, string prefix, FeedValues values = FeedValues.None, int streams = 1,
+        Func<FeedDefinition, FeedDefinition>? adjust = null)
+    {
+        var feed = new FeedDefinition(0, name, 0, 0, Encoding.UTF8.GetBytes(prefix))
+        {
+            State = FeedState.Active,
+            Values = values,
+            Streams = streams,
+            StartMs = cluster.WallMs,
+        };
+        feed = adjust?.Invoke(feed) ?? feed;
+        for (int index = 0; index < feed.Streams; index++)
+        {
+            string stream = Encoding.ASCII.GetString(FeedKeys.StreamKey(feed, index));
+            cluster[0].Call("XGROUP", "CREATE", stream, "g", "0", "MKSTREAM").ShouldBe("+OK");
+            cluster[0].Call("XGROUP", "DESTROY", stream, "g").ShouldBe(":1");
+            cluster[0].Call("XSETID", stream, $"{feed.StartMs}-0").ShouldBe("+OK");
+        }
+        cluster.ChangeFeeds(map => FeedSteps.Add(map, feed));
+        return cluster[0].Node.View.Map!.Feeds.Find(name).ShouldNotBeNull();
+    }
+
+    /// <summary>Has the next map decided, and gives all nodes time to adopt it.</summary>
+    public static void ChangeFeeds(this LoopCluster cluster, Func<ClusterMap, ClusterMap?> next)
+    {
+        var request = new ClusterRequest(long.MaxValue, new OperatorRequest.ChangeFeeds(next));
+        cluster[0].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
+        cluster.Elapse(500);
+    }
+}
