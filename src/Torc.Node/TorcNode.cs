@@ -364,6 +364,8 @@ public sealed class TorcNode
 
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
 
+    internal static IBackgroundCommands NewBackgroundCommands(Shard shard) => new BackgroundSessions(shard);
+
     /// <summary>Adopts the count of the node's first map, before any view has that map.</summary>
     internal void AdoptPartitionCount(int count)
     {

@@ -151,7 +151,7 @@ internal sealed class PeerListener(
         while (reader.TryRead(out PeerMessage message))
         {
             count++;
-            waitsForNextRound |= message.Kind == PeerMessageKind.Wake;
+            waitsForNextRound |= message.Kind is PeerMessageKind.Wake or PeerMessageKind.BackgroundReply;
             ref bool seen = ref toControl;
             if (message.Partition != PeerFrame.ControlPartition && link is { IsGuest: true })
                 continue;

@@ -230,8 +230,9 @@ public sealed class Login
         Volatile.Write(ref _state, new State(users, user, isIn));
         HasDisabledItself &= !user.IsOn;
         IsAuthenticated = isIn || users.Table.IsOpen;
-        IsUnrestricted = IsAuthenticated && user.IsUnrestricted && _access.Audit is null;
-        if (!IsAuthenticated || user.Limits.IsNone)
+        bool isBackground = _session.Background is not null;
+        IsUnrestricted = isBackground || (IsAuthenticated && user.IsUnrestricted && _access.Audit is null);
+        if (isBackground || !IsAuthenticated || user.Limits.IsNone)
             Throttle = null;
         else if (Throttle?.IsFor(user) != true)
             Throttle = new Throttle(user, _access.Limited.UsageOf(user), _servesAdmittedCommand);

@@ -42,7 +42,8 @@ public sealed class ClientPause
 
     /// <summary>Whether a command that is admitted has to wait.</summary>
     internal bool Delays(Session session, Request request) =>
-        Volatile.Read(ref _term) is { } term && session.Now.MonotonicMicros < term.UntilMicros && (term.IsOfAll || MayWrite(session, request));
+        Volatile.Read(ref _term) is { } term && session.Now.MonotonicMicros < term.UntilMicros
+        && session.Background is null && (term.IsOfAll || MayWrite(session, request));
 
     /// <summary>A command waits, or goes on.</summary>
     internal void Count(int change) => Interlocked.Add(ref _delayed, change);

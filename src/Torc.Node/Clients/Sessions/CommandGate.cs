@@ -26,7 +26,7 @@ internal static class CommandGate
     {
         CommandBuffer arguments = request.Arguments;
         CommandSpec? spec = session.FindCommand(arguments[0]);
-        if (spec is null || spec.Has(CommandFlags.Internal))
+        if (spec is null || (spec.Has(CommandFlags.Internal) && session.Background is null))
         {
             reply.Error($"ERR unknown command '{Printable(arguments[0])}', with args beginning with: {LeadingArguments(arguments)}");
             return false;

@@ -362,6 +362,22 @@ public sealed class Session
     /// <summary>The session has no connection, and runs transactions for the clients of other nodes.</summary>
     internal bool IsGuest { get; init; }
 
+    /// <summary>Null unless the session has no connection, and runs a shard's background commands.</summary>
+    internal BackgroundSessions? Background { get; init; }
+
+    /// <summary>Runs a command of an idle background session. The reply appears in <see cref="Output"/>.</summary>
+    internal void RunInBackground(Request request, Instant now)
+    {
+        _now = now;
+        Accept(request);
+        _scratch.Clear();
+        if (CommandGate.TryAdmit(this, request, _scratch))
+            Run(request);
+        else
+            PlaceReply(request, _scratch.Written);
+        FlushReady();
+    }
+
     /// <summary>The commands that wait behind the running plan, in order.</summary>
     internal Queue<PlanContext> PipelinedPlans => _scheduler.Pipeline;
 
@@ -630,7 +646,7 @@ public sealed class Session
             Finish(request, _scratch.Written);
             return;
         }
-        if (_node.Broker.Monitors.AreThere)
+        if (_node.Broker.Monitors.AreThere && Background is null)
             MonitorLine.OnStart(this, request);
         switch (request.Kind)
         {
@@ -743,6 +759,8 @@ public sealed class Session
             _readsInFlight--;
             _window.OnReadReply(reply.Length);
         }
+        if (Background is not null)
+            return;
         _window.OnReply(reply.Length);
         Login.Throttle?.ChargeBytes(reply.Length, _now);
         _meter.Answered(request, reply, _now);

@@ -92,4 +92,7 @@ public enum PeerMessageKind : byte
     LinkClosing = 83,
 
     CausalTime = 96,
+
+    /// <summary>Stays within a node, and tells a shard that a request of its background work has a reply.</summary>
+    BackgroundReply = 97,
 }

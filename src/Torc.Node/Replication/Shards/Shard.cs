@@ -168,6 +168,7 @@ public sealed class Shard
         Commits = new ShardCommits(this);
         Transactions = new TransactionGroups(this);
         Homes = new ShardHomes(this);
+        Background = TorcNode.NewBackgroundCommands(this);
         _repair = new ShardRepair(this);
         _expiry = new ExpirySweep(this);
         _flushSweep = new FlushSweep(this);
@@ -275,6 +276,9 @@ public sealed class Shard
     /// </summary>
     internal Instant Now { get; private set; }
 
+    /// <summary>The same time by this node's own clock, as a session expects it.</summary>
+    internal Instant UncorrectedNow { get; private set; }
+
     internal Outbox Outbox { get; private set; } = null!;
 
     internal HybridClock Clock { get; }
@@ -360,6 +364,8 @@ public sealed class Shard
 
     internal ShardHomes Homes { get; }
 
+    internal IBackgroundCommands Background { get; }
+
     /// <summary>Replies wait until the log is synced, and not only until it is written.</summary>
     internal bool WaitsForSync => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
 
@@ -396,6 +402,7 @@ public sealed class Shard
         Turn++;
         _routing.OnTurn(Now, now);
         Now = View.Clock.Correct(now);
+        UncorrectedNow = now;
         Accesses.BeginTurn(now);
         WantedEvents = Node.Broker.WantedEvents;
         Rows.Listener = (WantedEvents & KeyEventKinds.Stored) != 0 ? _trackingNotifier : null;
@@ -433,7 +440,7 @@ public sealed class Shard
             Coalescing.OnTurnEnding();
         }
         while (_behindHolds.Advance() || Locks.HasReleased || Transactions.Advance() || Homes.Advance()
-            || Commits.HasWork);
+            || Commits.HasWork || Background.Advance());
     }
 
     private void OnKeysReleased()
