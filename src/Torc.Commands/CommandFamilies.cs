@@ -7,6 +7,7 @@ using Torc.Commands.Collections;
 using Torc.Commands.ConflictPolicies;
 using Torc.Commands.Connection;
 using Torc.Commands.Dumps;
+using Torc.Commands.Feeds;
 using Torc.Commands.Geospatial;
 using Torc.Commands.Hashes;
 using Torc.Commands.HotKeys;
@@ -160,6 +161,7 @@ public static class CommandFamilies
         .. ServerCommands.Specs,
         .. AdministrationCommands.Specs,
         .. BackupCommands.Specs,
+        .. FeedCommands.Specs,
         .. RepairCommand.Specs,
         .. RestoreCommands.Specs,
         .. SqlCommands.Specs,

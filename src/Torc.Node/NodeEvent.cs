@@ -118,6 +118,9 @@ public enum NodeEventKind
 
     /// <summary>The data center in Detail and this node's side have declared each other lost.</summary>
     SplitBrain,
+
+    /// <summary>The start, snapshot or drop of a change feed is held up, for the reason in Detail.</summary>
+    FeedDelayed,
 }
 
 /// <summary>

@@ -66,7 +66,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
             context.Reply.Error(denial);
         else if (report is { State: ClusterRequestState.Refused })
             OnRefused(context, report.Text);
-        else if (_epoch > 0 && !IsAnyBehind(view) && context.Session.Node.MapEpochInShards >= _epoch)
+        else if (_epoch > 0 && !IsAnyBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
         else if (ReplyReader.IsError(tick)) // this node takes no requests now: to ask it again and again would only add to that
             context.Reply.Error($"TIMEOUT {subject} may still change{how}: {ReplyReader.ErrorText(tick).Text()}");
@@ -80,15 +80,16 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
         return true;
     }
 
-    private bool IsAnyBehind(ClusterView view)
+    protected static bool IsAnyBehind(ClusterView view, ulong epoch)
     {
         foreach (PeerState peer in view.Peers)
         {
-            if (peer.Node.Id != view.Self && peer.IsUp && peer.MapEpoch < _epoch)
+            if (peer.Node.Id != view.Self && peer.IsUp && peer.MapEpoch < epoch)
                 return true;
         }
         return false;
     }
 
-    private static void Wait(PlanContext context) => context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
+    protected static void Wait(PlanContext context) =>
+        context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
 }

@@ -72,6 +72,8 @@ internal sealed class PolicyPlan : CommandPlan
         if (level < required)
             Fail(context, $"ERR the policy {KeyspacePolicies.NameOf(_policy)} requires cluster level {required}, but "
                 + $"the cluster is at level {level}; upgrade all nodes or raise level-max");
+        else if (context.Session.View.Map!.Feeds.FindObstacle(_keyspace, "change its policy") is { } obstacle)
+            Fail(context, $"ERR {obstacle}");
         else
             VisitPartitions(context, Phase.Counting);
     }

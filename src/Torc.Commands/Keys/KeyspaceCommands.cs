@@ -36,6 +36,13 @@ internal static class KeyspaceCommands
             with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushAll },
     ];
 
+    /// <summary>A flush cannot report its keys to a change feed, so it is refused before anything is deleted.</summary>
+    internal static string? FindFeedObstacle(PlanContext context) => context.Session.View.Map!.Feeds.FindObstacle(
+        FlushesAll(context) ? null : context.Call.Keyspace, "be flushed");
+
+    private static bool FlushesAll(PlanContext context) =>
+        context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
+
     private static CommandSpec Flush(string name, string summary) => new()
     {
         Name = name,
@@ -104,7 +111,7 @@ internal static class KeyspaceCommands
 
         private void BeginFlushing(PlanContext context)
         {
-            bool all = context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
+            bool all = FlushesAll(context);
             for (byte database = 0; database < KeyspaceSettings.UserKeyspacesMax; database++)
             {
                 if (!all && database != context.Call.Keyspace)

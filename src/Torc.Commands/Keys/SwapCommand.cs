@@ -48,13 +48,17 @@ internal static class SwapCommand
         {
             byte one = (byte)ArgumentText.Integer(context.Arguments[1]), other = (byte)ArgumentText.Integer(context.Arguments[2]);
             IReadOnlyList<KeyspaceSettings> keyspaces = context.Session.View.Map!.Keyspaces;
-            if (one != other && keyspaces[one].Policy == keyspaces[other].Policy)
+            var swap = new OperatorRequest.SwapKeyspaces(one, other);
+            string? obstacle = swap.FindFeedObstacle(context.Session.View.Map!);
+            if (one != other && obstacle is null && keyspaces[one].Policy == keyspaces[other].Policy)
             {
-                Ask(context, new OperatorRequest.SwapKeyspaces(one, other));
+                Ask(context, swap);
                 return;
             }
             if (one == other)
                 context.Reply.Ok();
+            else if (obstacle is not null)
+                context.Reply.Error($"ERR {obstacle}");
             else
                 context.Reply.Error("ERR these databases have different conflict policies, so they cannot be "u8
                     + "swapped; see TORC.CLUSTER POLICY"u8);

@@ -2,6 +2,7 @@ using Torc.Commands.Cluster;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Siblings;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node;
@@ -172,7 +173,7 @@ internal static class RestoreCommands
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;
-        reply.MapHeader(figures.Length + 4, context.Request.Protocol);
+        reply.MapHeader(figures.Length + 5, context.Request.Protocol);
         foreach ((string name, long value) in figures)
         {
             reply.Bulk(name);
@@ -193,6 +194,13 @@ internal static class RestoreCommands
         reply.ArrayHeader(map.Keyspaces.Count);
         foreach (KeyspaceSettings keyspace in map.Keyspaces)
             reply.Bulk(KeyspacePolicies.NameOf(keyspace.Policy));
+        reply.Bulk("feeds"u8);
+        reply.ArrayHeader(2 * map.Feeds.All.Length);
+        foreach (FeedDefinition feed in map.Feeds.All)
+        {
+            reply.Bulk(feed.Name);
+            reply.Integer(feed.Database);
+        }
         (Session session, CommandBuffer arguments) = (context.Session, context.Arguments);
         int[] denied = [.. Enumerable.Range(2, arguments.Count - 2).Where(at => !MayRunOnAllKeys(session, arguments[at]))];
         reply.Bulk("denied"u8);

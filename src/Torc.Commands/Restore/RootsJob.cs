@@ -75,6 +75,8 @@ internal sealed class RootsJob : ShardJob
 
     private void Visit(ReadOnlySpan<byte> key, in RowView row)
     {
+        if (Shard.View.Map!.Feeds.TryFindStream(Keyspace, key, out _, out _))
+            return; // a restore starts new streams
         if (row.Large is not null || row.Length > ShortRowBytesMax)
             _long.Enqueue(key.ToArray());
         else

@@ -1,6 +1,8 @@
+using Torc.Commands.Keys;
 using Torc.Commands.Search.Indexes;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
+using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Search;
 
@@ -16,6 +18,12 @@ internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
 
     public override void Start(PlanContext context)
     {
+        if (KeyspaceCommands.FindFeedObstacle(context) is { } obstacle)
+        {
+            context.Reply.Error($"ERR {obstacle}");
+            context.Finish();
+            return;
+        }
         bool isIndexed = context.Call.Spec.Name == "flushall" || context.Call.Keyspace == IndexCatalog.Keyspace;
         if (context.Session.Node.Options.Search.FlushDropsIndexes && isIndexed
             && !NamedIndex.CatalogOf(context.Session).Indexes.IsEmpty)

@@ -113,6 +113,8 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         {
             yield return $"QUORUM writes may be lost and transactions split, because in {exposed} of "
                 + $"{map.PartitionCount} partitions a majority of the replicas is down or not in sync.";
+            if (!map.Feeds.IsEmpty)
+                yield return "Change feeds would no longer match the keys, and must be dropped and created again.";
         }
     }
 

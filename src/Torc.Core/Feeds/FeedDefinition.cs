@@ -13,7 +13,10 @@ public enum FeedValues : byte
 /// <summary>A feed only moves forward through these states. The numbers are stored in the cluster map.</summary>
 public enum FeedState : byte
 {
-    /// <summary>Nodes that have this map capture writes. Others may not yet, and the streams may not exist.</summary>
+    /// <summary>
+    /// Covered writes run as transactions, but get no entries, because nodes without this map may still write the same
+    /// keys in other ways. The streams may not exist yet.
+    /// </summary>
     Starting = 1,
 
     /// <summary>Every write is captured, and the existing keys are being added to the feed.</summary>
@@ -25,7 +28,7 @@ public enum FeedState : byte
     Dropping = 4,
 }
 
-/// <summary>A change feed, as the cluster map describes it. Only its state ever changes.</summary>
+/// <summary>A change feed, as the cluster map describes it. Its options never change.</summary>
 /// <param name="Id">The epoch of the map that added the feed, so it is never reused.</param>
 /// <param name="Name">Unique in the cluster, across all databases.</param>
 /// <param name="Database">The number by which clients select the database.</param>
@@ -48,6 +51,9 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
 
     public bool HasSnapshot { get; init; }
 
+    /// <summary>The partition at which an interrupted snapshot resumes.</summary>
+    public int SnapshotPartitions { get; init; }
+
     public long MaxAgeSeconds { get; init; } = DefaultMaxAgeSeconds;
 
     /// <summary>The limit for all streams together.</summary>
@@ -61,7 +67,7 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
 
     public bool IsCapturing => State != FeedState.Dropping;
 
-    /// <summary>The streams exist, so entries can be relayed and read.</summary>
+    /// <summary>The streams exist, and every covered write gets an entry.</summary>
     public bool HasStreams => State is FeedState.Snapshot or FeedState.Active;
 
     public string StateName => State.ToString().ToLowerInvariant();

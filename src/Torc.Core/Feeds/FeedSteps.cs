@@ -23,17 +23,21 @@ public static class FeedSteps
         return draft.ToMap();
     }
 
-    /// <summary>A drop also changes every partition, which stops the nodes that still capture or relay.</summary>
+    /// <summary>
+    /// Changes a feed's state. If that changes what a transaction has to record, every partition counts as changed too.
+    /// </summary>
     public static ClusterMap Advance(ClusterMap map, ulong id, FeedState state)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
         FeedDefinition feed = map.Feeds.Find(id)!;
         Check.That(state > feed.State);
-        draft.Feeds = new FeedTable(map.Feeds.All.Replace(feed, feed with { State = state }), map.Feeds.RetiredMs);
-        if (state == FeedState.Dropping)
+        ClusterMapDraft draft = Replace(map, feed with { State = state });
+        if (feed.State == FeedState.Starting || state == FeedState.Dropping)
             Array.Fill(draft.PartitionEpochs, draft.Epoch);
         return draft.ToMap();
     }
+
+    public static ClusterMap RecordSnapshot(ClusterMap map, ulong id, int partitions) =>
+        Replace(map, map.Feeds.Find(id)! with { SnapshotPartitions = partitions }).ToMap();
 
     /// <summary>Removes a feed whose entry IDs had no later time than <paramref name="lastMs"/>.</summary>
     public static ClusterMap Remove(ClusterMap map, ulong id, long lastMs)
@@ -43,5 +47,12 @@ public static class FeedSteps
         long retiredMs = Math.Max(map.Feeds.RetiredMs, Math.Max(lastMs, feed.StartMs));
         draft.Feeds = new FeedTable(map.Feeds.All.Remove(feed), retiredMs);
         return draft.ToMap();
+    }
+
+    private static ClusterMapDraft Replace(ClusterMap map, FeedDefinition feed)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Feeds = new FeedTable(map.Feeds.All.Replace(map.Feeds.Find(feed.Id)!, feed), map.Feeds.RetiredMs);
+        return draft;
     }
 }

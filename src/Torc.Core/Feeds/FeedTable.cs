@@ -74,6 +74,15 @@ public sealed class FeedTable
         return null;
     }
 
+    /// <summary>Returns why a database cannot be flushed, swapped or given another policy, or null if it can.</summary>
+    /// <param name="database">The database's number, or null for all databases.</param>
+    /// <param name="action">Completes "it cannot", for example "be flushed".</param>
+    public string? FindObstacle(byte? database, string action) =>
+        All.FirstOrDefault(feed => database is null || feed.Database == database) is { } found
+            ? $"database {found.Database} has the change feed {found.Name}, so it cannot {action}; drop the feed first "
+                + $"with TORC.FEED DROP {found.Name}"
+            : null;
+
     /// <summary>Finds the feed, in any state, that a stream key belongs to.</summary>
     public bool TryFindStream(
         byte place, ReadOnlySpan<byte> key, [NotNullWhen(true)] out FeedDefinition? feed, out int index)

@@ -8,7 +8,7 @@ namespace Torc.Core.Feeds;
 /// <code>
 ///  table: retired time 8, then the feeds
 ///  feed:  ID 8, name, database 1, place 1, prefix, state 1, streams 2, values 1, snapshot 1, maximum age 8,
-///         maximum bytes 8, start time 8
+///         maximum bytes 8, start time 8, partitions in the snapshot 2
 /// </code>
 /// </summary>
 internal static class FeedTableCodec
@@ -33,6 +33,7 @@ internal static class FeedTableCodec
             to.WriteInt64(feed.MaxAgeSeconds);
             to.WriteInt64(feed.MaxBytes);
             to.WriteInt64(feed.StartMs);
+            to.WriteUInt16((ushort)feed.SnapshotPartitions);
         }
         return to.Written.ToArray();
     }
@@ -58,6 +59,7 @@ internal static class FeedTableCodec
                 MaxAgeSeconds = from.ReadInt64(),
                 MaxBytes = from.ReadInt64(),
                 StartMs = from.ReadInt64(),
+                SnapshotPartitions = from.ReadUInt16(),
             });
         }
         table = new FeedTable([.. all], retiredMs);
@@ -77,7 +79,7 @@ internal static class FeedTableCodec
 
     private static bool IsValid(FeedDefinition feed, ClusterMapDraft map) =>
         feed.Id <= map.Epoch && FeedDefinition.IsValidName(feed.Name) && Enum.IsDefined(feed.State)
-        && feed.Place == map.Places.PlaceOf(feed.Database) && feed is
+        && feed.SnapshotPartitions < map.Replicas.Length && feed.Place == map.Places.PlaceOf(feed.Database) && feed is
         {
             Id: > 0,
             Database: < KeyspaceSettings.UserKeyspacesMax,

@@ -34,6 +34,9 @@ public interface IKeyOwner
     /// <summary>Milliseconds until the key of a record ends, 0 when it has; <see cref="long.MaxValue"/> when the key as a whole has no deadline. Must not call the store.</summary>
     long MsToLive(Unsigned128 version, ReadOnlySpan<byte> row);
 
+    /// <summary>Whether a key is never evicted, whatever the rule says. Must not call the store.</summary>
+    bool IsExempt(byte keyspace, ReadOnlySpan<byte> key) => false;
+
     /// <summary>Forgets a key, or puts a delete in its place. False: it has to stay for now.</summary>
     bool TryEvict(in RecordKey key);
 }

@@ -79,7 +79,8 @@ internal sealed class RecordJudge(bool hasFiles)
         bool isKey = header.Keyspace < Rule.Keyspaces && (Rule.Spared >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
         bool evicts = Rule.Order != EvictionOrder.Never;
         long msToLive = evicts && isKey && (header.Flags & RecordFlags.HasDeadline) != 0 ? owner.MsToLive(header.Version, RecordCodec.Row(record, header)) : long.MaxValue;
-        if (!evicts || !isKey || (Rule.NeedsDeadline && msToLive == long.MaxValue))
+        if (!evicts || !isKey || (Rule.NeedsDeadline && msToLive == long.MaxValue)
+            || owner.IsExempt(header.Keyspace, RecordCodec.Key(record)))
             return JudgeFixed(!isKey && evicts && bytes <= SmallBytes ? UseHistory.WorthMax : WorthOf(hash), bytes);
         int worth = msToLive == 0 ? 0 : Rule.Order switch
         {

@@ -22,6 +22,7 @@ public sealed class FrozenNumbersTests
     public void Keyspaces_keep_their_ids()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
+        KeyspaceSettings.OutboxId.ShouldBe((byte)16);
         KeyspaceSettings.SystemId.ShouldBe((byte)254);
         KeyspaceSettings.LocalId.ShouldBe((byte)255);
     }

@@ -28,7 +28,7 @@ public class FrozenNumbersTests
             "59 FetchReply", "60 Wake", "61 Envelope", "62 EnvelopeReply", "63 Routes", "64 UntaggedKeys",
             "65 RecordQuery", "66 RecordReply",
             "79 SiteVote",
-            "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing",
+            "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing", "90 Barrier", "91 BarrierReply",
             "96 CausalTime", "97 BackgroundReply",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);

@@ -39,6 +39,25 @@ public ref struct StreamGroups
     /// <summary>The group, to be looked at or changed; <see cref="StreamGroup.Dispose"/> has to follow.</summary>
     public readonly StreamGroup Open() => StreamGroup.Open(_group);
 
+    /// <summary>Lists the groups of a packed stream that is read in pieces, without keeping its entries.</summary>
+    /// <param name="start">The first bytes, which include the header.</param>
+    /// <param name="rest">The remaining bytes.</param>
+    public static List<byte[]> NamesIn(ReadOnlyMemory<byte> start, IEnumerable<ReadOnlyMemory<byte>> rest)
+    {
+        var header = new StreamHeader(start.Span);
+        long toSkip = header.Bytes + header.BlocksLength;
+        using var packed = new ByteWriter();
+        foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start))
+        {
+            packed.Write(piece.Span[(int)Math.Clamp(toSkip, 0, piece.Length)..]);
+            toSkip -= piece.Length;
+        }
+        List<byte[]> names = [];
+        for (var groups = new StreamGroups(packed.Written); groups.MoveNext();)
+            names.Add(groups.Name.ToArray());
+        return names;
+    }
+
     public bool MoveNext()
     {
         if (Left == 0)

@@ -163,9 +163,23 @@ public sealed class ChangeCoordinator
         return true;
     }
 
+    /// <summary>The commands check this too, but a feed may have been created since.</summary>
+    private bool RefuseBecauseOfFeed(ClusterRequest request, ClusterMap map)
+    {
+        string? obstacle = request.Operation switch
+        {
+            OperatorRequest.SwapKeyspaces swap => swap.FindFeedObstacle(map),
+            OperatorRequest.FenceKeyspace fence => map.Feeds.FindObstacle(fence.Keyspace, "change its policy"),
+            _ => null,
+        };
+        if (obstacle is not null)
+            Report(request, ClusterRequestState.Refused, obstacle);
+        return obstacle is not null;
+    }
+
     private void Propose(ClusterRequest request, ClusterMap map, Instant now)
     {
-        if (RefuseIfUnauthorized(request, map))
+        if (RefuseIfUnauthorized(request, map) || RefuseBecauseOfFeed(request, map))
             return;
         switch (request.Operation)
         {

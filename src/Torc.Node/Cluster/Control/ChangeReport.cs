@@ -40,7 +40,11 @@ public abstract record OperatorRequest
     public sealed record Cancel : OperatorRequest;
 
     /// <summary>Two keyspaces change places, also while a change is under way.</summary>
-    public sealed record SwapKeyspaces(byte One, byte Other) : OperatorRequest;
+    public sealed record SwapKeyspaces(byte One, byte Other) : OperatorRequest
+    {
+        public string? FindFeedObstacle(ClusterMap map) =>
+            map.Feeds.FindObstacle(One, "be swapped") ?? map.Feeds.FindObstacle(Other, "be swapped");
+    }
 
     /// <summary>Another policy for a keyspace that was found empty.</summary>
     /// <param name="Place">Where the database was stored when it was checked.</param>

@@ -17,6 +17,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Consensus;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node.Cluster.Links;
@@ -90,6 +91,13 @@ public sealed class ControlPlane
     public SelfHealing Healing { get; }
 
     public SplitWatch Split { get; } = new();
+
+    /// <summary>The finished work on change feeds that this node proposes to record. Any thread may set it.</summary>
+    internal FeedProgress[] FeedProgress
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = [];
 
     internal StallDetector Stalls { get; }
 
@@ -517,7 +525,17 @@ public sealed class ControlPlane
     private ClusterMap? ProposeAutomatically(ClusterMap map, Instant now)
     {
         ClusterMap? scaled = _node.Scaling?.Step(map, now);
-        return Healing.Step(map, _reports, now) ?? scaled ?? Healing.CorrectRack(map, _self, now);
+        return Healing.Step(map, _reports, now) ?? scaled ?? Healing.CorrectRack(map, _self, now) ?? AdvanceFeed(map);
+    }
+
+    private ClusterMap? AdvanceFeed(ClusterMap map)
+    {
+        foreach (FeedProgress progress in FeedProgress)
+        {
+            if (progress.ApplyTo(map) is { } next)
+                return next;
+        }
+        return null;
     }
 
     /// <summary>The id that a map gives this node becomes its own; its links know it by none and are opened anew.</summary>

@@ -91,6 +91,9 @@ public enum PeerMessageKind : byte
     LinkIdle = 82,
     LinkClosing = 83,
 
+    Barrier = 90,
+    BarrierReply = 91,
+
     CausalTime = 96,
 
     /// <summary>Stays within a node, and tells a shard that a request of its background work has a reply.</summary>

@@ -5,6 +5,7 @@ using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
@@ -59,6 +60,9 @@ public ref struct WriteContext
 
     /// <summary>The options of the node that runs the handler.</summary>
     public readonly NodeOptions Options => _shard.Options;
+
+    /// <summary>The coordinator's map. A handler that can run in a transaction must not use it.</summary>
+    internal readonly ClusterMap Map => _shard.View.Map!;
 
     /// <summary>Null: the change may not be the stub of a row in parts.</summary>
     internal readonly ChunkedRows? Chunks => _mode is WriteMode.OnlyReplica or WriteMode.FullRow ? _shard.Chunks : null;

@@ -65,6 +65,10 @@ public sealed class ShardEviction : IKeyOwner
         return Math.Max(0, view.DeadlineMs - _shard.Now.WallMs);
     }
 
+    /// <summary>An eviction is no transaction, so a change feed could not record it.</summary>
+    bool IKeyOwner.IsExempt(byte keyspace, ReadOnlySpan<byte> key) => _shard.View.Map?.Feeds is { IsEmpty: false } feeds
+        && (feeds.Covers(keyspace, key) || feeds.TryFindStream(keyspace, key, out _, out _));
+
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
         if (_shard.View is not { Refusal: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.Gate.HolderOf(Promises.GateOf(key)) is not null)

@@ -42,6 +42,8 @@ internal sealed class RequestDispatcher(Shard shard)
                 if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard, request))
                     Begin(shard.Pool.TakeRead(), request);
                 break;
+            case CommandKind.PartitionFlush when TryRefuseFlush(request):
+                break;
             case CommandKind.Write or CommandKind.PartitionFlush:
                 if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
                     Begin(shard.Pool.TakeWrite(), request);
@@ -98,6 +100,17 @@ internal sealed class RequestDispatcher(Shard shard)
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
         && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsOfHold(request)
         && shard.Commits.Writes.TryDefer(request);
+
+    /// <summary>The client's node has checked for change feeds too, but may not have known a new one.</summary>
+    private bool TryRefuseFlush(Request request)
+    {
+        ClusterMap map = shard.View.Map!;
+        byte database = map.Places.NameOf(FlushWatermarks.KeyspaceOf(request.Key));
+        if (map.Feeds.FindObstacle(database, "be flushed") is not { } obstacle)
+            return false;
+        shard.Replies.Error(request, $"TIMEOUT the flush may have emptied some partitions: {obstacle}", refused: false);
+        return true;
+    }
 
     private bool IsOfHold(Request request) => LockCommands.IsForLockedKey(request.Spec)
         || CommitBatchCommand.Is(request.Spec) || LockOperation.IsLockedFor(shard, request);

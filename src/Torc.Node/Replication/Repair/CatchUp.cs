@@ -111,6 +111,12 @@ internal sealed class CatchUp(Shard shard)
         return true;
     }
 
+    /// <summary>Returns null if the replica is not ready. The caller limits the number of these exchanges.</summary>
+    public ExchangeOperation? TryPullFromAll(ushort partition) =>
+        shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && shard.Trees.IsReady(partition)
+            ? Start(partition, SourcesOf(partition), ExchangePurpose.StartFeed)
+            : null;
+
     public bool IsInProgress(ushort partition) => _inProgress.ContainsKey(partition);
 
     /// <summary>A partition that waits for its trees, or null.</summary>
@@ -287,7 +293,7 @@ internal sealed class CatchUp(Shard shard)
         known.UnionWith(peers);
     }
 
-    private void Start(ushort partition, ushort[] sources, ExchangePurpose purpose)
+    private ExchangeOperation Start(ushort partition, ushort[] sources, ExchangePurpose purpose)
     {
         int replicas = purpose == ExchangePurpose.CompleteLocally
             ? Map.ReplicasOf(partition).ToArray().Count(_local.IsNear)
@@ -296,5 +302,6 @@ internal sealed class CatchUp(Shard shard)
         _inProgress.Add(partition, exchange);
         shard.Operations.Add(exchange, shard.Deadline(shard.Options.ExchangeTimeoutMs));
         exchange.Begin();
+        return exchange;
     }
 }

@@ -40,6 +40,9 @@ internal enum ExchangePurpose
 
     /// <summary>From the replicas of this data center, once; see <see cref="LocalCatchUp"/>.</summary>
     CompleteLocally,
+
+    /// <summary>From all replicas, once, before a change feed starts.</summary>
+    StartFeed,
 }
 
 /// <summary>Pulls one partition from the given peers.</summary>
@@ -78,6 +81,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public ushort Partition => partition;
 
     public ExchangePurpose Purpose => purpose;
+
+    public bool IsEnded => _isEnded;
 
     /// <summary>Everything that was to be compared was.</summary>
     public bool ComparedEverything { get; private set; } = true;

@@ -26,6 +26,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
                 routing.OnForward(from, message);
                 break;
+            case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply:
+                shard.FeedLifecycle.Handle(from, message);
+                break;
             case PeerMessageKind.SiteVote:
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)

@@ -71,6 +71,7 @@ using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Feeds.Lifecycle;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.HotKeys.Coalescing;
@@ -173,6 +174,7 @@ public sealed class Shard
         _expiry = new ExpirySweep(this);
         _flushSweep = new FlushSweep(this);
         _movedPartitions = new MovedPartitionCleanup(this);
+        FeedLifecycle = new FeedLifecycle(this, _repair.CatchUp);
         ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
         Hints.Load(disk, node.PartitionCount);
         Batches.Load(disk);
@@ -380,6 +382,8 @@ public sealed class Shard
     internal LaggingReplicas LaggingReplicas { get; } = new();
 
     internal Relays Relays { get; }
+
+    internal FeedLifecycle FeedLifecycle { get; }
 
     internal int ShardCount => Node.Shards.Count;
 
@@ -591,6 +595,7 @@ public sealed class Shard
         if (View.Refusal is not null)
             return;
         _repair.Run();
+        FeedLifecycle.OnTick();
         _flushSweep.Run();
         Tombstones.Run();
         _movedPartitions.Run();

@@ -45,6 +45,8 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     internal IReadOnlyList<Definition> Scripts => wish.IsWhole ? _definitions.Scripts : [];
 
+    internal SavedFeeds Feeds { get; } = new(content.Cluster);
+
     internal IReadOnlyList<string> LimitedUsers => wish.WithUsers ? _definitions.LimitedUsers : [];
 
     internal bool LeavesOutUsers => wish is { IsWhole: true, WithUsers: false } && !Map.Users.IsEmpty;
@@ -140,7 +142,8 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
     /// <summary>An import cannot resume in a restored cluster, so the restore finishes it.</summary>
     private IEnumerable<SavedValue> ValuesOf(byte database, int partition)
     {
-        IEnumerable<SavedValue> values = content.Cluster.Values(database, partition);
+        IEnumerable<SavedValue> values =
+            content.Cluster.Values(database, partition).Where(value => !Feeds.IsStream(database, value.Key));
         return HasUnfinishedImport
             ? values.Where(value => !Checkpoint.IsKey(database, value.Key)).Select(HeldExpiry.Release)
             : values;

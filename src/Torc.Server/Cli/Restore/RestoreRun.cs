@@ -24,6 +24,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private readonly RestoreOptions _wish = plan.Wish;
     private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs, target.Level);
     private readonly IReadOnlyList<Definition> _users = plan.UsersFor(target.Level);
+    private readonly FeedRestore _feeds = new(plan, target, cancelled);
     private readonly Dictionary<byte, long> _keysThere = [];
     private byte[][] _indexesThere = [];
     private int _librariesThere;
@@ -124,6 +125,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
+            (_wish.Replaces && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
+            (_feeds.Restored.Length > 0, "torc.feed|create torc.feed|list xgroup|create"),
             (_users.Count > 0, "acl|setuser"),
         ];
         if (target.Denied(needs.Where(static need => need.IsNeeded).SelectMany(static need => need.Commands.Split(' ')).Distinct()) is [_, ..] denied)
@@ -164,7 +167,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     /// <summary>Null: nothing that this restore would meet.</summary>
     private string? Held() => Listed((_keysThere.Values.Sum(), "key", null), (_indexesThere.Length, "index", "indexes"),
-        (_librariesThere, "function library", "function libraries"));
+        (_librariesThere, "function library", "function libraries"), (_feeds.Existing.Length, "feed", null));
 
     private static string? Listed(params (long Count, string One, string? Several)[] things) =>
         things.Where(static thing => thing.Count > 0).Select(static thing => RestoreText.Of(thing.Count, thing.One, thing.Several)).ToArray() is [_, ..] named ? string.Join(", ", named) : null;
@@ -199,6 +202,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (OtherPolicies.Length, "conflict policy", "conflict policies"), (_users.Count, "user", null));
         if (beside is not null)
             Console.Out.WriteLine($"Also restored: {beside}.");
+        _feeds.ShowPlan();
         if (plan.LeavesOutUsers)
             Console.Out.WriteLine("The backup contains users, which are restored only with --users.");
         if (_wish.Replaces && Held() is { } held)
@@ -243,6 +247,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 Define();
             WriteKeys(written ?? 0);
             bool suffices = plan.TellProblems() || _wish.AcceptsLoss, isProved = Prove();
+            _feeds.Create();
             Make(_users.Where(user => user.Name != target.User));
             target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
             Make(_users.Where(user => user.Name == target.User));
@@ -259,6 +264,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private void Empty()
     {
         target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
+        _feeds.DropExisting();
         Drop(_indexesThere);
         _indexesThere = [];
         if (_wish.Keyspace is { } only)

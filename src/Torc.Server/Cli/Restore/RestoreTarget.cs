@@ -66,6 +66,10 @@ internal sealed class RestoreTarget : IDisposable
 
     internal int Level => Figure("level");
 
+    /// <summary>The change feeds as of the start. Earlier releases do not report any.</summary>
+    internal IEnumerable<(string Name, long Database)> Feeds =>
+        (_facts["feeds"]?.Items ?? []).Chunk(2).Select(static pair => (pair[0].Text, pair[1].Integer));
+
     internal ValueLimits Limits => field ??= ValueLimits.Of(_facts);
 
     /// <summary>By the node's clock, which decides what has expired.</summary>

@@ -83,6 +83,9 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.HintBudgetSpent:
                 _log.HintBudgetSpent(happened.Node, happened.Detail ?? "");
                 break;
+            case NodeEventKind.FeedDelayed:
+                _log.FeedDelayed(happened.Detail ?? "");
+                break;
             case NodeEventKind.PlacementWarning:
                 _log.PlacementWarning(happened.Detail ?? "");
                 break;

@@ -198,6 +198,9 @@ internal static partial class LogMessages
     [LoggerMessage(42, LogLevel.Warning, "{What}")]
     internal static partial void PlacementWarning(this ILogger log, string what);
 
+    [LoggerMessage(850, LogLevel.Warning, "{What}")]
+    internal static partial void FeedDelayed(this ILogger log, string what);
+
     [LoggerMessage(48, LogLevel.Warning,
         "other nodes are still waiting for commands that they forwarded to this node; any that remain unanswered will "
         + "fail with TIMEOUT")]

@@ -1,6 +1,7 @@
 using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Protocols.Resp;
 
@@ -25,7 +26,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     internal static IEnumerable<int> Databases => Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax);
 
-    /// <summary>Lists a database's keys in batches that are not empty.</summary>
+    /// <summary>Lists a database's keys in batches that are not empty, without the streams of change feeds.</summary>
     internal IEnumerable<byte[][]> Scan(int database)
     {
         string cursor = "0";
@@ -33,8 +34,10 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
         {
             RespValue page = cluster.Require(database, "SCAN", cursor, "COUNT", BatchKeys);
             cursor = page.Items[0].Text;
-            if (page.Items[1].Items is { Count: > 0 } keys)
-                yield return [.. keys.Select(static key => key.Bytes.ToArray())];
+            byte[][] keys =
+                [.. page.Items[1].Items.Select(static key => key.Bytes.ToArray()).Where(key => !IsFeedStream(key))];
+            if (keys.Length > 0)
+                yield return keys;
         }
         while (cursor != "0");
     }
@@ -59,6 +62,18 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     /// <summary>The code of each function library, by its name.</summary>
     internal Dictionary<string, byte[]> Functions() => cluster.Require(0, "FUNCTION", "LIST", "WITHCODE").Items
         .ToDictionary(static one => one["library_name"]!.Text, static one => one["library_code"]!.Bytes.ToArray());
+
+    private bool IsFeedStream(byte[] key)
+    {
+        if (!FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out _))
+            return false;
+        foreach (RespValue feed in cluster.Require(0, "TORC.FEED", "LIST").Items)
+        {
+            if (feed.Bytes.Span.SequenceEqual(name))
+                return true;
+        }
+        return false;
+    }
 
     private SavedValue? ReadLong(int database, byte[] key, Piece? first, PieceConsumer? consumer)
     {

@@ -1,0 +1,103 @@
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Clients.Access;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Commands.Feeds;
+
+/// <summary>TORC.FEED CREATE. It first checks that no ordinary key has the name of one of the streams.</summary>
+internal sealed class CreateFeedPlan : FeedChangePlan
+{
+    private FeedDefinition _feed = null!;
+    private ulong _startEpoch;
+    private int _uncheckedKeys;
+
+    protected override string TimeoutError =>
+        $"TIMEOUT feed {_feed.Name} is still starting, which needs every node; check the nodes with torc status, and "
+        + $"the feed with TORC.FEED INFO {_feed.Name}";
+
+    public override void Start(PlanContext context)
+    {
+        ClusterView view = context.Session.View;
+        _ = FeedOptions.Parse(context.Call, out _feed);
+        _feed = _feed with { StartMs = view.Clock.Correct(context.Session.Now).WallMs };
+        _startEpoch = view.Map!.Epoch;
+        if (!IsNeeded(context))
+            return;
+        if (view.Map.Nodes.FirstOrDefault(node => !view.IsUp(node.Id)) is { } down)
+        {
+            End(context, $"UNAVAILABLE node {down.Id} is down, and may hold writes that the feed would miss; start or "
+                + "remove the node, then create the feed");
+            return;
+        }
+        for (; _uncheckedKeys < _feed.Streams; _uncheckedKeys++)
+        {
+            Request request = context.NewRequest(InternalCommands.Head);
+            request.ReadLevel = ConsistencyLevel.Quorum;
+            request.Arguments.Add(FeedKeys.StreamKey(_feed, _uncheckedKeys));
+            context.Issue(request);
+        }
+    }
+
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (_uncheckedKeys == 0)
+        {
+            base.OnReply(context, part, reply);
+        }
+        else if (ReplyReader.IsError(reply))
+        {
+            End(context, ReplyReader.ErrorText(reply).Text());
+        }
+        else if (!ReplyReader.IsNull(reply))
+        {
+            End(context, $"ERR the feed needs the key {FeedKeys.StreamKey(_feed, part).Text()}, which exists; choose "
+                + "another name for the feed");
+        }
+        else if (--_uncheckedKeys == 0)
+        {
+            Propose(context);
+        }
+    }
+
+    protected override IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => [new(_feed.Prefix, KeyRights.Read)];
+
+    protected override bool HasBegun(ClusterMap map) =>
+        FindEqual(map) is { } feed && (feed.State == FeedState.Starting || feed.Id > _startEpoch);
+
+    protected override string? FindObstacle(ClusterMap map)
+    {
+        KeyspaceSettings database = map.Keyspaces[_feed.Database];
+        if (map.Feeds.Find(_feed.Name) is { } other)
+        {
+            return other.State == FeedState.Dropping
+                ? $"TRYAGAIN an earlier feed named {_feed.Name} is still being dropped"
+                : $"ERR feed {_feed.Name} already exists; choose another name, or drop it first";
+        }
+        if (map.Feeds.All.Length == FeedTable.FeedsMax)
+            return $"ERR a cluster can have at most {FeedTable.FeedsMax} feeds; drop one, or share a shorter prefix";
+        if (database.Policy is not (KeyspacePolicy.Lww or KeyspacePolicy.Linearizable))
+        {
+            return $"ERR database {_feed.Database} has the policy {KeyspacePolicies.NameOf(database.Policy)}, under "
+                + "which the writes of a key have no single order; a feed needs lww or linearizable";
+        }
+        if (database.FenceEpoch != 0)
+            return $"TRYAGAIN the conflict policy of database {_feed.Database} is being changed";
+        return map.IsChanging ? "TRYAGAIN a cluster change is in progress; wait for its end (torc progress)" : null;
+    }
+
+    protected override ClusterMap Apply(ClusterMap map) => FeedSteps.Add(map, _feed);
+
+    protected override bool HasEnded(ClusterMap map, out string? error)
+    {
+        FeedDefinition? feed = FindEqual(map);
+        error = feed is null ? $"ERR feed {_feed.Name} was dropped while it was starting" : null;
+        return feed is not { State: FeedState.Starting };
+    }
+
+    private FeedDefinition? FindEqual(ClusterMap map) =>
+        map.Feeds.Find(_feed.Name) is { IsCapturing: true } feed && FeedOptions.AreSame(feed, _feed) ? feed : null;
+}

@@ -1,0 +1,115 @@
+using Torc.Commands.Cluster;
+using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds.Lifecycle;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.Feeds;
+
+/// <summary>
+/// Has the first map of a feed's start or drop decided, and waits while <see cref="FeedLifecycle"/> does the rest. That
+/// work does not depend on the client, and a repeated command joins the wait.
+/// </summary>
+internal abstract class FeedChangePlan() : MapPlan("the feeds")
+{
+    private const int WaitMsMax = 30_000;
+
+    private long? _deadlineMicros; // null until the first map is decided
+    private ulong? _finalEpoch;
+
+    /// <summary>The reply if the work takes too long.</summary>
+    protected abstract string TimeoutError { get; }
+
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (_deadlineMicros is null)
+            base.OnReply(context, part, reply);
+        else if (ReplyReader.IsError(reply) || context.Session.Now.MonotonicMicros > _deadlineMicros)
+            End(context, TimeoutError);
+        else
+            Poll(context);
+    }
+
+    /// <summary>Whether this command, or an equal one, has already changed the map. Any thread may call it.</summary>
+    protected abstract bool HasBegun(ClusterMap map);
+
+    /// <summary>The error that keeps the change from following this map, or null. Any thread may call it.</summary>
+    protected abstract string? FindObstacle(ClusterMap map);
+
+    protected abstract ClusterMap Apply(ClusterMap map);
+
+    protected abstract bool HasEnded(ClusterMap map, out string? error);
+
+    protected static void End(PlanContext context, string error)
+    {
+        context.Reply.Error(error);
+        context.Finish();
+    }
+
+    /// <summary>Returns true if the change has to be proposed. Otherwise it replies, or joins the wait.</summary>
+    protected bool IsNeeded(PlanContext context)
+    {
+        ClusterMap map = context.Session.View.Map!;
+        string? error = new MapAuthorization(context.Session, context.Call, PrefixRights).Check(map);
+        if (error is null && HasBegun(map))
+        {
+            OnDone(context);
+            Poll(context);
+            return false;
+        }
+        error ??= FindObstacle(map);
+        if (error is not null)
+            End(context, error);
+        return error is null;
+    }
+
+    protected void Propose(PlanContext context) => Ask(
+        context,
+        new OperatorRequest.ChangeFeeds(map => HasBegun(map) || FindObstacle(map) is not null ? null : Apply(map)));
+
+    protected override void OnDone(PlanContext context) =>
+        _deadlineMicros = context.Session.Now.MonotonicMicros + (WaitMsMax * Instant.MicrosPerMs);
+
+    protected override void OnRefused(PlanContext context, string why)
+    {
+        ClusterMap map = context.Session.View.Map!;
+        if (HasBegun(map))
+            OnDone(context);
+        else if (FindObstacle(map) is { } error)
+            context.Reply.Error(error);
+        else
+            base.OnRefused(context, why);
+    }
+
+    protected override void Finish(PlanContext context)
+    {
+        if (_deadlineMicros is null)
+            context.Finish();
+        else
+            Poll(context);
+    }
+
+    private void Poll(PlanContext context)
+    {
+        ClusterView view = context.Session.View;
+        if (HasEnded(view.Map!, out string? error))
+            _finalEpoch ??= view.Map!.Epoch;
+        if (error is not null)
+        {
+            End(context, error);
+        }
+        else if (_finalEpoch is { } epoch && !IsAnyBehind(view, epoch)
+            && FeedLifecycle.IsAdopted(context.Session.Node, epoch))
+        {
+            context.Reply.Ok();
+            context.Finish();
+        }
+        else
+        {
+            Wait(context);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using Torc.Commands.Cluster;
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.Feeds;
+
+/// <summary>TORC.FEED: manages change feeds.</summary>
+internal static class FeedCommands
+{
+    private static readonly string[] Help =
+    [
+        "CREATE <name> PREFIX <prefix> [<option> ...]",
+        "    Record every change of the keys with a prefix in the selected database. Options:",
+        "    * STREAMS <count>", "      Spread the keys over several streams. The default is 1.",
+        "    * VALUES (NONE|NEW|OLD|BOTH)", "      Include values in the entries. The default is NONE.",
+        "    * SNAPSHOT", "      Also add an entry for each existing key.",
+        "    * MAXAGE <seconds>", "      Remove older entries. The default is 24 hours.",
+        "    * MAXBYTES <bytes>", "      Remove the oldest entries above this size. The default is 1 GB.",
+        "DROP <name>", "    Stop recording, and delete the feed's streams.",
+        "LIST", "    List the feeds of all databases.",
+    ];
+
+    public static IEnumerable<CommandSpec> Specs => [Container, .. LifecycleCommands.Specs];
+
+    private static CommandSpec Container => new()
+    {
+        Name = "torc.feed",
+        Arity = -2,
+        Kind = CommandKind.Session,
+        Categories = CategoryNames.Slow,
+        Group = "server",
+        Syntax = "<subcommand> [argument ...]",
+        Summary = "Groups the subcommands that manage change feeds.",
+        Subcommands =
+        [
+            new()
+            {
+                Name = "torc.feed|create", Arity = -5, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                MakePlan = static () => new CreateFeedPlan(), Check = FeedOptions.Check,
+                Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
+                Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
+                Syntax = "name PREFIX prefix [STREAMS count] [VALUES <NONE | NEW | OLD | BOTH>] [SNAPSHOT] "
+                    + "[MAXAGE seconds] [MAXBYTES bytes]",
+                Complexity = "O(P) for P partitions",
+                Summary = "Creates a change feed for a key prefix in the selected database. Every write that begins "
+                    + "after the reply is recorded. All nodes must be up. After a TIMEOUT, the feed may still start.",
+            },
+            new()
+            {
+                Name = "torc.feed|drop", Arity = 3, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                MakePlan = static () => new DropFeedPlan(),
+                Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
+                Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
+                Syntax = "name", Complexity = "O(S) for S streams",
+                Summary = "Deletes a change feed with its streams and consumer groups. The covered keys stay.",
+            },
+            new()
+            {
+                Name = "torc.feed|list", Arity = 2, Kind = CommandKind.Session, OnSession = OnList,
+                Flags = CommandFlags.NoScript, Categories = ["read", "slow"], Group = "server",
+                Complexity = "O(N) for N feeds", Summary = "Lists the names of the change feeds of all databases.",
+            },
+            HelpCommand.Make("torc.feed", "1.0.0", CategoryNames.Slow, Help, "server"),
+        ],
+    };
+
+    private static void OnList(in SessionContext context)
+    {
+        if (!ClusterCommands.TryMap(context, out ClusterMap map))
+            return;
+        context.Reply.ArrayHeader(map.Feeds.All.Length);
+        foreach (FeedDefinition feed in map.Feeds.All.OrderBy(static feed => feed.Name, StringComparer.Ordinal))
+            context.Reply.Bulk(feed.Name);
+    }
+}

@@ -1,0 +1,27 @@
+using Torc.Core.Maps;
+
+namespace Torc.Core.Feeds;
+
+/// <summary>Work that was done for a feed in a certain state, and that the next cluster map should record.</summary>
+public sealed record FeedProgress(ulong Id, FeedState State)
+{
+    /// <summary>The snapshot has covered this many partitions, from the first on.</summary>
+    public int SnapshotPartitions { get; init; }
+
+    /// <summary>No entry ID of the deleted streams had a later time.</summary>
+    public long LastMs { get; init; }
+
+    /// <summary>Returns the next map, or null if the feed is already further.</summary>
+    public ClusterMap? ApplyTo(ClusterMap map) => map.Feeds.Find(Id) switch
+    {
+        null => null,
+        { } feed when feed.State != State => null,
+        { State: FeedState.Dropping } => FeedSteps.Remove(map, Id, LastMs),
+        { State: FeedState.Starting } feed =>
+            FeedSteps.Advance(map, Id, feed.HasSnapshot ? FeedState.Snapshot : FeedState.Active),
+        _ when SnapshotPartitions == map.PartitionCount => FeedSteps.Advance(map, Id, FeedState.Active),
+        { } feed when SnapshotPartitions > feed.SnapshotPartitions =>
+            FeedSteps.RecordSnapshot(map, Id, SnapshotPartitions),
+        _ => null,
+    };
+}

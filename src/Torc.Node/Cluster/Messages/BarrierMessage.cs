@@ -1,0 +1,32 @@
+namespace Torc.Node.Cluster.Messages;
+
+/// <summary>The steps before a change feed starts. The numbers are part of the wire format.</summary>
+public enum BarrierStep : byte
+{
+    Drain = 1,
+    Pull = 2,
+}
+
+/// <summary>
+/// Asks a shard to complete a step, or confirms that it has: <c>epoch u64 | step u8 | shard u16 | shards u16</c>. Only
+/// a reply has the shard's index and the number of shards of its node.
+/// </summary>
+public readonly record struct BarrierMessage(ulong Epoch, BarrierStep Step, ushort Shard = 0, ushort Shards = 0)
+{
+    public void Write(PeerBuffer to, PeerMessageKind kind, ushort partition)
+    {
+        ByteWriter body = to.Begin(kind, partition);
+        body.WriteUInt64(Epoch);
+        body.WriteByte((byte)Step);
+        body.WriteUInt16(Shard);
+        body.WriteUInt16(Shards);
+        to.End();
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> body, out BarrierMessage message)
+    {
+        var from = new ByteReader(body);
+        message = new(from.ReadUInt64(), (BarrierStep)from.ReadByte(), from.ReadUInt16(), from.ReadUInt16());
+        return from.Complete && Enum.IsDefined(message.Step);
+    }
+}

@@ -1,0 +1,28 @@
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Lifecycle;
+
+/// <summary>Deletes a dropped feed's streams, and then the outboxes that were not relayed.</summary>
+internal sealed class DropTask(Shard shard, FeedDefinition feed)
+    : KeyWalkTask(shard, feed, FeedKeys.OutboxKeyspace, PatternOfOutboxes(feed), PurgeCommand)
+{
+    public const string CloseCommand = "torc.feed.close", PurgeCommand = "torc.feed.purge";
+
+    private long _lastMs;
+
+    protected override void Begin() => RunOnStreams(CloseCommand, lastMs =>
+    {
+        _lastMs = lastMs;
+        WalkFrom(partition: 0);
+    });
+
+    protected override void OnWalked(int partitions)
+    {
+        if (partitions == Shard.ClusterPartitionCount)
+            Progress = new FeedProgress(Feed.Id, Feed.State) { LastMs = _lastMs };
+    }
+
+    private static byte[] PatternOfOutboxes(FeedDefinition feed) =>
+        [.. "{??}"u8, .. Escape(FeedKeys.OutboxKey(feed.Id, key: [])[^sizeof(ulong)..]), (byte)'*'];
+}

@@ -1,0 +1,83 @@
+// Moves change feeds through their states: it starts them, takes their snapshots, and cleans up after a drop.
+//
+// The work is driven by the first shard of the first voter that is up. Everything that a driver has to know is in the
+// cluster map, and every step can be repeated, so another node continues after a crash, and two drivers do no harm.
+// The control plane proposes the map that records a finished step.
+
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Lifecycle;
+
+internal sealed class FeedLifecycle(Shard shard, CatchUp catchUp)
+{
+    private readonly StartBarrier _barrier = new(shard, catchUp);
+    private readonly List<FeedTask> _tasks = [];
+
+    /// <summary>Whether so many replicas have a map that no quorum can act on an earlier one.</summary>
+    public static bool IsAdopted(TorcNode node, ulong epoch)
+    {
+        ClusterView view = node.View;
+        ulong own = node.MapEpochInShards;
+        for (int partition = 0; partition < view.Map!.PartitionCount; partition++)
+        {
+            ReadOnlySpan<ushort> replicas = view.Map.ReplicasOf(partition);
+            int behind = 0;
+            foreach (ushort replica in replicas)
+                behind += (replica == view.Self ? own : view.PeerOf(replica)!.MapEpoch) < epoch ? 1 : 0;
+            if (behind > replicas.Length / 2)
+                return false;
+        }
+        return own >= epoch;
+    }
+
+    public void OnTick()
+    {
+        ClusterMap map = shard.View.Map!;
+        if (shard.Index == 0 && (!map.Feeds.IsEmpty || _tasks.Count > 0))
+            Drive(map);
+    }
+
+    public void Handle(ushort from, in PeerMessage message)
+    {
+        if (!BarrierMessage.TryRead(message.Body, out BarrierMessage barrier))
+        {
+            shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, Node: from, Detail: $"malformed {message.Kind}"));
+        }
+        else if (message.Kind == PeerMessageKind.Barrier)
+        {
+            _barrier.OnRequest(from, barrier);
+        }
+        else
+        {
+            foreach (StartTask task in _tasks.OfType<StartTask>())
+                task.OnConfirmed(from, barrier);
+        }
+    }
+
+    private void Drive(ClusterMap map)
+    {
+        bool isDriver = map.Voters.FirstOrDefault(shard.View.IsUp, NodeInfo.NoId) == shard.View.Self;
+        foreach (FeedTask task in _tasks)
+            task.IsCanceled = !isDriver || map.Feeds.Find(task.Feed.Id)?.State != task.Feed.State;
+        _tasks.RemoveAll(static task => task.IsCanceled);
+        foreach (FeedDefinition feed in map.Feeds.All)
+        {
+            if (isDriver && feed.State != FeedState.Active && !_tasks.Exists(task => task.Feed.Id == feed.Id))
+                _tasks.Add(TaskFor(feed));
+        }
+        _tasks.ForEach(static task => task.OnTick());
+        shard.Node.Control.FeedProgress = [.. _tasks.Select(static task => task.Progress).OfType<FeedProgress>()];
+    }
+
+    private FeedTask TaskFor(FeedDefinition feed) => feed.State switch
+    {
+        FeedState.Starting => new StartTask(shard, feed),
+        FeedState.Snapshot => new SnapshotTask(shard, feed),
+        _ => new DropTask(shard, feed),
+    };
+}

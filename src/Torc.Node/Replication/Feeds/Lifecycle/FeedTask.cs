@@ -1,0 +1,86 @@
+using System.Globalization;
+using System.Text;
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Lifecycle;
+
+/// <summary>The work that takes a feed out of one state. Its commands are retried until they succeed.</summary>
+internal abstract class FeedTask(Shard shard, FeedDefinition feed)
+{
+    private const int RetryMs = 100, WarningIntervalMs = 30_000;
+
+    private readonly ulong _epoch = shard.View.Map!.Epoch;
+    private readonly Queue<(long DueMicros, Action Step)> _delayed = new();
+    private long _nextWarningMicros = shard.Deadline(WarningIntervalMs);
+    private bool _hasBegun;
+
+    public FeedDefinition Feed => feed;
+
+    /// <summary>Null until there is something to record in the cluster map.</summary>
+    public FeedProgress? Progress { get; protected set; }
+
+    public bool IsCanceled { get; set; }
+
+    protected Shard Shard => shard;
+
+    public virtual void OnTick()
+    {
+        if (!_hasBegun && MayBegin())
+        {
+            _hasBegun = true;
+            Begin();
+        }
+        while (_delayed.TryPeek(out (long DueMicros, Action Step) next) && next.DueMicros <= shard.Now.MonotonicMicros)
+            _delayed.Dequeue().Step();
+    }
+
+    /// <summary>By default, waits until no transaction of the feed's previous state can find a quorum.</summary>
+    protected virtual bool MayBegin() => FeedLifecycle.IsAdopted(shard.Node, _epoch);
+
+    protected abstract void Begin();
+
+    protected static byte[] Number(ulong value) =>
+        Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Runs a command, and repeats it after a pause for as long as it fails.</summary>
+    protected void Run(string command, byte[][] arguments, BackgroundReply onDone) =>
+        shard.Background.Run(feed.Database, command, arguments, reply =>
+        {
+            if (IsCanceled)
+                return;
+            if (!ReplyReader.IsError(reply))
+            {
+                onDone(reply);
+                return;
+            }
+            Warn(ReplyReader.ErrorText(reply).Text());
+            _delayed.Enqueue((shard.Deadline(RetryMs), () => Run(command, arguments, onDone)));
+        });
+
+    /// <summary>Runs <c>command key feed-id</c> on every stream, and passes on the greatest of the replies.</summary>
+    protected void RunOnStreams(string command, Action<long> onDone)
+    {
+        List<long> replies = [];
+        for (int index = 0; index < feed.Streams; index++)
+        {
+            Run(command, [FeedKeys.StreamKey(feed, index), Number(feed.Id)], reply =>
+            {
+                replies.Add(ReplyReader.IntegerOf(reply));
+                if (replies.Count == feed.Streams)
+                    onDone(replies.Max());
+            });
+        }
+    }
+
+    /// <summary>Logs why the task is held up, unless it has just begun or has recently done so.</summary>
+    protected void Warn(string reason)
+    {
+        if (shard.Now.MonotonicMicros < _nextWarningMicros)
+            return;
+        _nextWarningMicros = shard.Deadline(WarningIntervalMs);
+        shard.Emit(new NodeEvent(
+            NodeEventKind.FeedDelayed, Detail: $"feed {feed.Name} is still in the state {feed.StateName}: {reason}"));
+    }
+}

@@ -1,0 +1,60 @@
+using System.Text.RegularExpressions;
+using Torc.Core.Feeds;
+using Torc.Node.Cluster.Control;
+using Torc.Tests.Node;
+
+namespace Torc.Tests.Commands.Feeds;
+
+/// <summary>Runs commands that change the map of a <see cref="LoopCluster"/>, as a host would.</summary>
+internal sealed class FeedAdministration(LoopCluster cluster)
+{
+    private int _handedOver;
+
+    public LoopCluster Cluster => cluster;
+
+    /// <summary>The node that gets the commands.</summary>
+    public int Node { get; set; }
+
+    public FeedDefinition? Feed => cluster[Node].Node.View.Map!.Feeds.Find("f");
+
+    public string Run(params string[] commands)
+    {
+        cluster[Node].SendTogether(commands);
+        return AwaitReply();
+    }
+
+    public string AwaitReply()
+    {
+        Until(() => cluster[Node].IsAtRest);
+        return cluster[Node].TakeOutput();
+    }
+
+    /// <summary>Carries frames one at a time, so that a condition is seen as soon as it holds.</summary>
+    public void Until(Func<bool> condition)
+    {
+        List<OperatorRequest> asked = ((TestHost)cluster.Surroundings).ChangesAsked;
+        for (int hops = 0; !condition(); hops++)
+        {
+            hops.ShouldBeLessThan(60_000);
+            while (_handedOver < asked.Count)
+            {
+                var request = new ClusterRequest(_handedOver + 1, asked[_handedOver++]);
+                cluster[Node].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
+            }
+            cluster.ElapseOneHop();
+        }
+    }
+
+    public long OutboxesOn(int node) => cluster[node].Node.Shards.Sum(shard => Enumerable.Range(0, cluster.Partitions)
+        .Sum(partition => shard.Store.Counts(FeedKeys.OutboxKeyspace, (ushort)partition).Live));
+
+    /// <summary>Waits for the snapshot and the relay, and returns "key event" for each entry of feed f.</summary>
+    public string[] Entries()
+    {
+        Until(() => Feed!.State == FeedState.Active);
+        cluster.Elapse(100);
+        Until(() => OutboxesOn(Node) == 0);
+        return [.. Regex.Matches(Run("XRANGE __feed__:f:0 - +"), @"\$3 key \$\d+ (\S+) \$5 event \$\d+ (\S+)")
+            .Select(static entry => $"{entry.Groups[1]} {entry.Groups[2]}")];
+    }
+}
