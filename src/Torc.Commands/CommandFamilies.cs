@@ -117,6 +117,7 @@ public static class CommandFamilies
         .. PendingCommands.Specs,
         .. ClaimCommands.Specs,
         .. InfoCommands.Specs,
+        .. RelayCommands.Specs,
         .. JsonReadCommands.Specs,
         .. JsonWriteCommands.Specs,
         .. JsonArrayCommands.Specs,

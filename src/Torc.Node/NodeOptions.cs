@@ -28,6 +28,9 @@ public sealed record NodeOptions
     /// <summary>A replica that has not answered so long after a relay was to pass a write on, beyond two round trips to the relay, is sent it directly.</summary>
     public int RelayTimeoutMs { get; init; } = 200;
 
+    /// <summary>Covered writes are delayed while so many of this node's keys wait for one stream of a feed.</summary>
+    public int FeedBacklogKeysMax { get; init; } = 8_192;
+
     /// <summary>A change on top of this node's last write of a key sends what differs, when the row has so many bytes.</summary>
     public int EditedRowBytesMin { get; init; } = 512;
 

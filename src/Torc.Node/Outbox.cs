@@ -141,6 +141,8 @@ public sealed class Outbox
 
     public void Observe(long logOffset) => Barrier = Math.Max(Barrier, logOffset);
 
+    internal void WakeBy(long micros) => WakeMicros = Math.Min(micros, WakeMicros ?? micros);
+
     public void Clear()
     {
         foreach (ushort node in _immediateNodes)

@@ -19,6 +19,7 @@ internal static class FeedCommands
         "    * MAXAGE <seconds>", "      Remove older entries. The default is 24 hours.",
         "    * MAXBYTES <bytes>", "      Remove the oldest entries above this size. The default is 1 GB.",
         "DROP <name>", "    Stop recording, and delete the feed's streams.",
+        "INFO <name>", "    Show the feed's options, the size of its streams, and the lag of their groups.",
         "LIST", "    List the feeds of all databases.",
     ];
 
@@ -55,6 +56,14 @@ internal static class FeedCommands
                 Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
                 Syntax = "name", Complexity = "O(S) for S streams",
                 Summary = "Deletes a change feed with its streams and consumer groups. The covered keys stay.",
+            },
+            new()
+            {
+                Name = "torc.feed|info", Arity = 3, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                MakePlan = static () => new FeedInfoPlan(), Flags = CommandFlags.NoScript | CommandFlags.NoMulti,
+                Categories = ["read", "slow"], Group = "server", Syntax = "name", Complexity = "O(S) for S streams",
+                Summary = "Describes a change feed, its streams and their consumer groups. The lag of a group that was "
+                    + "moved to an arbitrary ID is an estimate.",
             },
             new()
             {

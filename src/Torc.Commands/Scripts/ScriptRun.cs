@@ -191,7 +191,7 @@ internal sealed class ScriptRun : IDisposable
         else if (!spec.AcceptsArgumentCount(Lua.Command.Count))
             _reply.Error("ERR Wrong number of args for redis.acl_check_cmd()"u8);
         else
-            _reply.Integer(_session.Login.User.Authorize(spec, Lua.Command).IsNone ? 1 : 0);
+            _reply.Integer(_session.Login.MayRun(spec, Lua.Command) ? 1 : 0);
     }
 
     /// <summary>False: the answer is written.</summary>

@@ -22,11 +22,11 @@ internal static class ClaimCommands
             OnClaim, "RW update",
             "Reassigns the given pending entries to a consumer, if they have been idle for long enough. KEEPREF is for "
                 + "`torc import`.",
-            grows: false, tips: CommandTips.Changing),
+            grows: false, tips: CommandTips.Changing) with { ChangesOnlyGroups = true },
         EntryCommands.Family.Change("xautoclaim", -6, "6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]", OnAutoClaim, "RW delete",
             "Scans a group's pending entries from an ID, reassigns the idle ones to a consumer, and returns the ID to "
                 + "continue from.",
-            grows: false, tips: CommandTips.Changing, check: CheckAutoClaim),
+            grows: false, tips: CommandTips.Changing, check: CheckAutoClaim) with { ChangesOnlyGroups = true },
     ];
 
     private struct Options
@@ -94,7 +94,7 @@ internal static class ClaimCommands
         {
             context.Reply.Error(error);
         }
-        else
+        else if (!RefusesTrimmed(context, stream, group, options))
         {
             bool isChanged = GroupAccess.See(ref context, group, arguments[3], nowMs, out int consumer);
             if (options.LastId > group.LastId)
@@ -109,6 +109,19 @@ internal static class ClaimCommands
                 GroupAccess.Store(ref context, stream, arguments[2], group);
         }
         group.Dispose();
+    }
+
+    private static bool RefusesTrimmed(
+        in WriteContext context, in StreamView stream, StreamGroup group, in Options options)
+    {
+        FeedGaps gaps = FeedGaps.Of(context);
+        for (int at = IdsAt; at < options.IdsEnd && stream.RemovedId != StreamId.Zero; at++)
+        {
+            StreamId id = StreamIdText.Parse(context.Arguments[at]);
+            if (gaps.RefusesPending(group, id, id, stream))
+                return true;
+        }
+        return false;
     }
 
     /// <summary>Also removes the pending entries that were deleted from the stream, unless KEEPREF is given.</summary>
@@ -207,6 +220,11 @@ internal static class ClaimCommands
         if (GroupAccess.Find(stream, arguments[2]) is not { } group)
         {
             context.Reply.NoGroup(arguments[1], arguments[2]);
+            return;
+        }
+        if (FeedGaps.Of(context).RefusesPending(group, options.From, StreamId.Max, stream))
+        {
+            group.Dispose();
             return;
         }
         bool isChanged = GroupAccess.See(ref context, group, arguments[3], context.Now.WallMs, out int consumer);

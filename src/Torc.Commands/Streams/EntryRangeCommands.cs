@@ -55,6 +55,8 @@ internal static class EntryRangeCommands
         if (!context.TryStream(out StreamView stream))
             return;
         TryParse(context.Arguments, isReversed, out Options options);
+        if (FeedGaps.Of(context).RefusesFrom(options.From, stream))
+            return;
         StreamEntries entries = stream.Entries(options.From, options.To);
         int countMax = StreamReplies.LimitOf(options.Count ?? 0);
         if (context.IsLive && options.Count == 0)

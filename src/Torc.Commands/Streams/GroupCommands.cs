@@ -54,7 +54,11 @@ internal static class GroupCommands
     }
 
     private static CommandSpec Make(string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary, bool grows, ArgumentCheck? check = null) =>
-        EntryCommands.Family.Change("xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows, check: check) with { Keys = new KeyPositions(KeyAt, KeyAt, 1) };
+        EntryCommands.Family.Change("xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows, check: check) with
+        {
+            Keys = new KeyPositions(KeyAt, KeyAt, 1),
+            ChangesOnlyGroups = true,
+        };
 
     private static bool CheckOptions(Request request, ByteWriter reply)
     {
@@ -89,6 +93,8 @@ internal static class GroupCommands
     private static bool TryStream(scoped ref WriteContext context, bool makesStream, out StreamView stream)
     {
         if (!context.TryStream(out stream))
+            return false;
+        if (FeedGaps.Of(context).RefusesMissing())
             return false;
         if (context.IsLive || makesStream)
             return true;

@@ -20,7 +20,8 @@ internal static class GroupReading
     public static void OnRead(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryStream(out StreamView stream))
+        FeedGaps gaps = FeedGaps.Of(context);
+        if (!context.TryStream(out StreamView stream) || gaps.RefusesDropped())
             return;
         CommandBuffer arguments = context.Arguments;
         ReadOptions.TryParse(arguments, out ReadOptions options);
@@ -30,7 +31,9 @@ internal static class GroupReading
             context.Reply.NoGroup(arguments[options.KeysAt], name, Words);
             return;
         }
-        if (TryParseAfter(arguments[options.KeysAt + 1], context.Reply, out StreamId after))
+        bool claims = options.ClaimIdleMs is not null;
+        if (TryParseAfter(arguments[options.KeysAt + 1], context.Reply, out StreamId after)
+            && !gaps.RefusesGroupRead(group, arguments[options.GroupAt + 1], after, claims, stream))
         {
             long nowMs = context.Now.WallMs;
             int consumersBefore = group.Consumers.Length;

@@ -10,7 +10,8 @@ internal static class PendingCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         EntryCommands.Family.Change("xack", -4, "5.0.0", "key group id [id ...]", OnAcknowledge, "RW update",
-            "Marks pending entries of a group as processed, and returns how many were pending.", grows: false),
+            "Marks pending entries of a group as processed, and returns how many were pending.",
+            grows: false) with { ChangesOnlyGroups = true },
         EntryCommands.Family.Read("xpending", -3, "5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]", OnPending,
             "Summarizes or lists the entries that a group has delivered but that are not yet acknowledged.",
             tips: CommandTips.Changing, check: Check),

@@ -10,7 +10,10 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal static class ReadCommands
 {
-    /// <summary><c>torc.group key group</c>: OK, or what XREADGROUP says where there is no such group.</summary>
+    /// <summary>
+    /// <c>torc.group key group [consumer id claims]</c>: OK, or XREADGROUP's error for a missing group. The optional
+    /// arguments are for the stream of a feed, and make it check for a gap too.
+    /// </summary>
     public const string HasGroup = "torc.group";
 
     private const string Streams = "[COUNT count] [BLOCK milliseconds]", Keys = "STREAMS key [key ...] id [id ...]";
@@ -41,8 +44,9 @@ internal static class ReadCommands
             Categories = ["write", "stream", "slow", "blocking"],
             KindFor = static arguments => KindOf(arguments, 4, CommandKind.ReadModifyWrite),
             OnWrite = GroupReading.OnRead,
+            ChangesOnlyGroups = true,
         },
-        EntryCommands.Family.Read(HasGroup, 3, "5.0.0", "", OnHasGroup,
+        EntryCommands.Family.Read(HasGroup, -3, "5.0.0", "", OnHasGroup,
             "Checks whether a stream has a consumer group.") with { Flags = CommandFlags.Internal | CommandFlags.ReadOnly },
     ];
 
@@ -72,6 +76,8 @@ internal static class ReadCommands
             context.Reply.Error(error);
             return;
         }
+        if (FeedGaps.Of(context).RefusesAfter(after, stream))
+            return;
         if (!stream.HasAfter(after))
         {
             context.Reply.NullArray(context.Request.Protocol);
@@ -119,10 +125,21 @@ internal static class ReadCommands
     {
         if (!context.TryStream(out StreamView stream))
             return;
+        if (FeedGaps.Of(context).RefusesDropped())
+            return;
         StreamGroups groups = stream.GroupList;
-        if (groups.MoveTo(context.Arguments[2]))
-            context.Reply.Ok();
-        else
+        if (!groups.MoveTo(context.Arguments[2]))
             context.Reply.NoGroup(context.Request.Key, context.Arguments[2], GroupReading.Words);
+        else if (context.Arguments.Count == 3 || !RefusesFeedRead(context, stream, groups))
+            context.Reply.Ok();
+    }
+
+    private static bool RefusesFeedRead(in ReadContext context, in StreamView stream, in StreamGroups found)
+    {
+        using StreamGroup group = found.Open();
+        CommandBuffer arguments = context.Arguments;
+        bool claims = NumberArgument.At(arguments, 5) != 0;
+        return !GroupReading.TryParseAfter(arguments[4], context.Reply, out StreamId after)
+            || FeedGaps.Of(context).RefusesGroupRead(group, arguments[3], after, claims, stream);
     }
 }

@@ -45,6 +45,12 @@ internal sealed class ReadPlan : PartsPlan
         {
             request.Arguments.Add(key);
             request.Arguments.Add(arguments[_options.GroupAt]);
+            if (context.Session.View.Map!.Feeds.OwnerOfStream(key) is not null)
+            {
+                request.Arguments.Add(arguments[_options.GroupAt + 1]);
+                request.Arguments.Add(arguments[_options.KeysAt + _options.KeyCount + part]);
+                NumberArgument.Add(request.Arguments, _options.ClaimIdleMs is null ? 0UL : 1UL);
+            }
             context.Issue(request);
             return;
         }

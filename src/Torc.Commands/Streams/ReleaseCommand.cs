@@ -17,6 +17,7 @@ internal static class ReleaseCommand
         grows: false) with
     {
         Level = ClusterLevel.Redis8,
+        ChangesOnlyGroups = true,
     };
 
     private struct Options

@@ -140,7 +140,7 @@ internal static class AclCommands
             context.Reply.Error($"ERR Command '{arguments[from].Text()}' not found");
         else if (!spec.AcceptsArgumentCount(arguments.Count - from))
             context.Reply.Error(CommandErrors.WrongArgumentCount(spec));
-        else if (user.Authorize(spec, arguments, from) is { IsNone: false } denial)
+        else if (user.Authorize(spec, arguments, from, context.Session.View.Map?.Feeds) is { IsNone: false } denial)
             Write(context.Reply, denial.Explain(spec, arguments));
         else
             context.Reply.Ok();

@@ -83,6 +83,11 @@ public sealed class FeedTable
                 + $"with TORC.FEED DROP {found.Name}"
             : null;
 
+    /// <summary>The feed, in any state and any database, that has a stream with this key.</summary>
+    public FeedDefinition? OwnerOfStream(ReadOnlySpan<byte> key) =>
+        !IsEmpty && FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out int index)
+        && Find(name) is { } feed && index < feed.Streams ? feed : null;
+
     /// <summary>Finds the feed, in any state, that a stream key belongs to.</summary>
     public bool TryFindStream(
         byte place, ReadOnlySpan<byte> key, [NotNullWhen(true)] out FeedDefinition? feed, out int index)

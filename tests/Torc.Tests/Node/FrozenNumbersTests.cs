@@ -29,7 +29,7 @@ public class FrozenNumbersTests
             "65 RecordQuery", "66 RecordReply",
             "79 SiteVote",
             "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing", "90 Barrier", "91 BarrierReply",
-            "96 CausalTime", "97 BackgroundReply",
+            "96 CausalTime", "97 BackgroundReply", "98 OutboxReport",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
         (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "what came with a level stays at it");

@@ -279,6 +279,13 @@ internal sealed class LoopNode
         Perform(shard);
     }
 
+    /// <summary>Writes the logs to their disks, without the other work of a tick.</summary>
+    public void SyncDisks()
+    {
+        for (int shard = 0; shard < Node.Shards.Count; shard++)
+            WorkOnDisk(Node.Shards[shard].Store, Disks[shard]);
+    }
+
     public void Tick()
     {
         ControlTurn((control, outbox) => control.Tick(Now, outbox));

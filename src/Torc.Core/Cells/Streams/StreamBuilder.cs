@@ -62,6 +62,14 @@ public sealed class StreamBuilder : IDisposable
         }
     }
 
+    /// <summary>Returns only the blocks, to be appended to another stream, and where the last one begins.</summary>
+    internal ReadOnlySpan<byte> EndBlocks(out int lastBlock)
+    {
+        EndBlock();
+        lastBlock = _lastBlock;
+        return _blocks.Written;
+    }
+
     public void Dispose()
     {
         _blocks.Dispose();

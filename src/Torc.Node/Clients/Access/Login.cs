@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Node.Clients.Monitoring;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
@@ -180,7 +181,7 @@ public sealed class Login
     internal string? Reauthorize(Request request, bool isOfExec)
     {
         Denial denial = IsUnrestricted ? default : Authorize(request, isOfExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
-        return denial.IsNone ? null : isOfExec ? denial.ErrorAtExec
+        return denial.IsNone ? FeedStreamGuard.RefusalOf(_session, request) : isOfExec ? denial.ErrorAtExec
             : denial.Error(User, request.Spec, CommandOrigin.TopLevel);
     }
 
@@ -188,12 +189,12 @@ public sealed class Login
     internal bool MayRun(Request request) => MayRun(request.Spec, request.Arguments);
 
     internal bool MayRun(CommandSpec spec, CommandBuffer arguments) =>
-        IsUnrestricted || User.Authorize(spec, arguments).IsNone;
+        IsUnrestricted || User.Authorize(spec, arguments, 0, Feeds).IsNone;
 
     /// <summary>Judges an admitted command that uses all keys of a prefix. False: the error is written.</summary>
     internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
     {
-        if (IsUnrestricted || User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed))
+        if (IsUnrestricted || MayUsePrefix(request, prefix, needed))
             return true;
         NoteDenied(request, Origin, new Denial(DenialReason.Key), [.. prefix, (byte)'*']);
         reply.Error(Denial.PrefixError(request.Spec, needed));
@@ -209,11 +210,25 @@ public sealed class Login
         audit(Record(request, Origin, AuditRecord.Failed) with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
     }
 
+    private FeedTable Feeds => _session.View.Map?.Feeds ?? FeedTable.None;
+
+    /// <summary>A prefix that includes the streams of a feed also reveals the keys that the feed covers.</summary>
+    private bool MayUsePrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed)
+    {
+        foreach (FeedDefinition feed in Feeds.All)
+        {
+            if ((FeedKeys.StreamKey(feed, 0).AsSpan().StartsWith(prefix) || Feeds.OwnerOfStream(prefix) == feed)
+                && !User.MayUsePrefixWith(request.Spec, request.Arguments, feed.Prefix, KeyRights.Read))
+                return false;
+        }
+        return User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed);
+    }
+
     private CommandOrigin Origin => _session.MultiQueue is null ? CommandOrigin.TopLevel : CommandOrigin.Multi;
 
     private Denial Authorize(Request request, CommandOrigin origin)
     {
-        Denial denial = User.Authorize(request.Spec, request.Arguments);
+        Denial denial = User.Authorize(request.Spec, request.Arguments, 0, Feeds);
         if (!denial.IsNone)
             NoteDenied(request, origin, denial, denial.ObjectOf(request.Spec, request.Arguments));
         return denial;

@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -73,7 +74,8 @@ internal sealed class Selector
     /// <param name="spec">Of the command.</param>
     /// <param name="arguments">Hold the command, with as many arguments as its spec asks for.</param>
     /// <param name="from">Where it begins in them.</param>
-    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from)
+    /// <param name="feeds">A stream of one of these feeds also needs the right to read the feed's prefix.</param>
+    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from, FeedTable? feeds = null)
     {
         if (!Commands.Allow(spec, arguments, from))
             return new Denial(DenialReason.Command);
@@ -82,7 +84,9 @@ internal sealed class Selector
             int key = 0;
             foreach (int place in spec.Keys.Of(arguments, from))
             {
-                if (!AllowsKey(arguments[place], needs.Of(key++, arguments, from)))
+                if (!AllowsKey(arguments[place], needs.Of(key++, arguments, from))
+                    || (feeds?.OwnerOfStream(arguments[place]) is { } feed
+                        && !AllowsPrefix(feed.Prefix, KeyRights.Read)))
                     return new Denial(DenialReason.Key, place);
             }
         }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Torc.Core.Feeds;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -118,12 +119,13 @@ internal sealed class User
     /// <param name="spec">Of the command.</param>
     /// <param name="arguments">Hold the command, with as many arguments as its spec asks for.</param>
     /// <param name="from">Where it begins in them.</param>
-    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from = 0)
+    /// <param name="feeds">A stream of one of these feeds also needs the right to read the feed's prefix.</param>
+    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from = 0, FeedTable? feeds = null)
     {
         Denial furthest = default;
         foreach (Selector selector in _selectors)
         {
-            Denial denial = selector.Authorize(spec, arguments, from);
+            Denial denial = selector.Authorize(spec, arguments, from, feeds);
             if (denial.IsNone)
                 return denial;
             furthest = denial.IsFurtherThan(furthest) ? denial : furthest;

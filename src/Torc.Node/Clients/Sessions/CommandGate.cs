@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Control;
@@ -71,7 +72,13 @@ internal static class CommandGate
         // WATCH and EXEC may arrive while a node starts, but need the cluster map to locate keys.
         if (map is null)
             return request.Spec.Level == 0 || request.Kind != CommandKind.Plan || Refuse(session, reply);
-        KeyspaceSettings settings = map.Keyspaces[request.Keyspace];
+        if (!map.Feeds.IsEmpty && FeedStreamGuard.RefusalOf(session, request) is { } refusal)
+        {
+            reply.Error(refusal);
+            return false;
+        }
+        // Only background sessions can use the outboxes, and they choose their own levels.
+        KeyspaceSettings settings = map.Keyspaces[request.Keyspace == KeyspaceSettings.OutboxId ? 0 : request.Keyspace];
         request.ReadLevel = session.ReadLevel ?? settings.Read;
         request.WriteLevel = session.WriteLevel ?? settings.Write;
         request.Order = MayBeOrdered(request, settings, map)

@@ -12,6 +12,7 @@
 // therefore finds a new coordinator when one dies, and keeps its place in the queue.
 
 using Torc.Core.Cells;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
@@ -30,6 +31,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         public Version Seen { get; set; }
 
         public ulong Hold { get; set; }
+
+        /// <summary>The ID of the feed, if the key is one of its streams.</summary>
+        public ulong? Feed { get; init; }
     }
 
     private Dictionary<int, Awaited>? _waits; // by the number of the request
@@ -80,7 +84,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         {
             byte[] key = _context.Arguments[place].ToArray();
             if (!keys.Exists(other => other.Key.AsSpan().SequenceEqual(key)))
-                keys.Add(new Awaited(place, key));
+                keys.Add(new Awaited(place, key) { Feed = _context.Session.View.Map!.Feeds.OwnerOfStream(key)?.Id });
         }
         return keys;
     }
@@ -95,7 +99,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(LockCommands.Nothing);
         if (_transaction is not null && isHeld)
             return; // another key has something, too: it is let go with the other waits
-        if (_transaction is null && EndIfDenied())
+        if (_transaction is null && (EndIfDenied() || EndIfFeedDropped(awaited)))
             return;
         _waits.Remove(part);
         if (_transaction is not null)
@@ -136,6 +140,15 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             return false;
         End(default);
         _context.Reply.Error(error);
+        return true;
+    }
+
+    private bool EndIfFeedDropped(Awaited awaited)
+    {
+        if (awaited.Feed is not { } id || _context.Session.View.Map!.Feeds.Find(id) is { IsCapturing: true })
+            return false;
+        End(default);
+        _context.Reply.Error(FeedStreamGuard.DroppedError(awaited.Key));
         return true;
     }
 

@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Sessions;
@@ -131,7 +132,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     /// <summary>Records a keyspace notification, which is published after the commit.</summary>
     public void Notify(byte keyEvent, byte keyspace, ReadOnlySpan<byte> key)
     {
-        if ((KeyEvents.KindOf(keyEvent) & Session.Node.Broker.WantedEvents) != 0)
+        if ((KeyEvents.KindOf(keyEvent) & Session.Node.Broker.WantedEvents) != 0 && keyspace != FeedKeys.OutboxKeyspace)
             KeyEventRecord.Write(unit.Events, keyEvent, keyspace, key);
     }
 

@@ -98,4 +98,5 @@ public enum PeerMessageKind : byte
 
     /// <summary>Stays within a node, and tells a shard that a request of its background work has a reply.</summary>
     BackgroundReply = 97,
+    OutboxReport = 98,
 }

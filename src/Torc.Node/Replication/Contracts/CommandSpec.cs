@@ -116,6 +116,9 @@ public sealed record CommandSpec
     /// <summary>Never writes at a local level, even in an active-active database: LPOP.</summary>
     internal bool NeedsGlobalOrder { get; init; }
 
+    /// <summary>Changes a stream's consumer groups but not its entries, so it may run on a feed: XACK.</summary>
+    internal bool ChangesOnlyGroups { get; init; }
+
     /// <summary>Null unless the command is SET or another spelling of it.</summary>
     internal SetForm? SetForm { get; init; }
 

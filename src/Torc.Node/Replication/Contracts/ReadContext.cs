@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
+using Torc.Core.Feeds;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
@@ -52,6 +53,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     internal Shard? MapSource { private readonly get; set; }
 
     internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map?.Level ?? 0;
+
+    internal readonly FeedTable Feeds => (Shard ?? MapSource)!.View.Map?.Feeds ?? FeedTable.None;
 
     public readonly CommandBuffer Arguments => Request.Arguments;
 

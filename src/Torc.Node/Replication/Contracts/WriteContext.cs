@@ -5,6 +5,7 @@ using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Notifications;
@@ -63,6 +64,13 @@ public ref struct WriteContext
 
     /// <summary>The coordinator's map. A handler that can run in a transaction must not use it.</summary>
     internal readonly ClusterMap Map => _shard.View.Map!;
+
+    internal readonly FeedTable Feeds => _shard.View.Map?.Feeds ?? FeedTable.None;
+
+    internal readonly bool IsPaged => _row.Large is LargeRow { IsPaged: true };
+
+    /// <summary>The size limit of this key's collection, unless it is paged.</summary>
+    internal readonly int RowBytesMax => _shard.Chunks.BytesMaxOf(Request.Key);
 
     /// <summary>Null: the change may not be the stub of a row in parts.</summary>
     internal readonly ChunkedRows? Chunks => _mode is WriteMode.OnlyReplica or WriteMode.FullRow ? _shard.Chunks : null;

@@ -24,6 +24,7 @@ using Torc.Core.Repair;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Repair;
 using Torc.Storage;
 
@@ -51,6 +52,8 @@ internal sealed class LocalRows(
     public required RowObservers Observers { get; init; }
 
     public required ConflictDetector Conflicts { private get; init; }
+
+    public required OutboxTracker Outboxes { get; init; }
 
     public required WatchedWrites Watched { get; init; }
 
@@ -611,6 +614,8 @@ internal sealed class LocalRows(
             Conflicts.Report(key, lost);
             if (isObserved)
                 Observers.OnStored(key, row, hasSameContent);
+            if (key.Keyspace == KeyspaceSettings.OutboxId)
+                Outboxes.OnRow(key, row);
             if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row
                 parted.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);

@@ -40,6 +40,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                     shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Homes.Handle(from, message);
                 break;
+            case PeerMessageKind.OutboxReport:
+                shard.FeedRelays.Handle(from, message);
+                break;
             case PeerMessageKind.BackgroundReply when from == shard.View.Self:
                 shard.Background.Handle(message);
                 break;

@@ -72,6 +72,7 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Feeds.Lifecycle;
+using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.HotKeys.Coalescing;
@@ -128,10 +129,12 @@ public sealed class Shard
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
         Conflicts = new ConflictDetector(this);
+        FeedRelays = new ShardRelays(this);
         Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), Locks)
         {
             Young = Tombstones.Young,
             Conflicts = Conflicts,
+            Outboxes = FeedRelays.Outboxes,
             Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
@@ -385,6 +388,8 @@ public sealed class Shard
 
     internal FeedLifecycle FeedLifecycle { get; }
 
+    internal ShardRelays FeedRelays { get; }
+
     internal int ShardCount => Node.Shards.Count;
 
     /// <summary>A scratch buffer for a delta that is applied immediately.</summary>
@@ -442,9 +447,10 @@ public sealed class Shard
             WakeWaiting();
             Commits.Writes.Advance();
             Coalescing.OnTurnEnding();
+            FeedRelays.Advance();
         }
         while (_behindHolds.Advance() || Locks.HasReleased || Transactions.Advance() || Homes.Advance()
-            || Commits.HasWork || Background.Advance());
+            || Commits.HasWork || Background.Advance() || FeedRelays.Outboxes.HasChanges);
     }
 
     private void OnKeysReleased()
@@ -604,6 +610,7 @@ public sealed class Shard
         Rows.Observers.OnTick();
         HintReplay.Run();
         Relays.Run();
+        FeedRelays.OnTick();
         if (!RemoteWrites.IsEmpty)
             RemoteWrites.Run(View, Hints.WaitingBytes, Now.MonotonicMicros);
     }
@@ -859,5 +866,6 @@ public sealed class Shard
             _repair.CatchUp.OnMapChanged(previous!);
         OnStorageProgress();
         Queues.OnMapChanged();
+        FeedRelays.OnFeeds(map.Feeds);
     }
 }

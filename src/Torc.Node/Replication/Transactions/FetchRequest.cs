@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
@@ -62,9 +63,14 @@ internal sealed class FetchRequest(
 
     private FetchState StateOf(in RecordKey key, in RowView row) =>
         row.LacksValue || !RowBounds.MayRunOn(shard, key) ? FetchState.Unavailable
-        : row.Large is null && row.Length <= RowBytesMax ? FetchState.Ready
+        : MayCopy(key, row) ? FetchState.Ready
         : mirror is not null && MayMirror(row) ? FetchState.Mirrored
         : FetchState.TooLarge;
+
+    /// <summary>A large outbox is copied too, because the relay needs all of it, and needs it only once.</summary>
+    private static bool MayCopy(in RecordKey key, in RowView row) => key.Keyspace == FeedKeys.OutboxKeyspace
+        ? !row.IsChunked && row.Length <= 2 * FeedEntry.OutboxBytesMax
+        : row.Large is null && row.Length <= RowBytesMax;
 
     private bool MayMirror(in RowView row) =>
         (from.Node == shard.View.Self || shard.View.Map!.Level >= ClusterLevel.Homes) && RowMirrors.CanMirror(row);

@@ -139,6 +139,15 @@ internal sealed class FetchedRows(Shard shard)
         _direct.Clear();
     }
 
+    /// <summary>Hands those copies to a caller that needs them in a later turn, and has to drop them.</summary>
+    public void KeepDirectCopies(List<FetchedRow> kept)
+    {
+        foreach (FetchedRow row in _direct)
+            row.RequestedMicros = shard.Now.MonotonicMicros;
+        kept.AddRange(_direct);
+        _direct.Clear();
+    }
+
     /// <summary>
     /// Asks a replica for the row, unless that was done recently. If the key was busy, a read or older work asks again,
     /// because the same claims may not be in its way. Returns true for the first request.

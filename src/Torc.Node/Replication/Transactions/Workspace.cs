@@ -61,6 +61,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>This shard has the only replica of each key, so the group commits within the turn.</summary>
     public bool IsOnlyReplica { get; set; }
 
+    /// <summary>It belongs to the relay of change feeds, which must not wait for its own backlog.</summary>
+    public bool EmptiesOutboxes { get; init; }
+
     /// <summary>
     /// A row that has not been fetched yet counts as a missing key instead of stopping its transaction, so that one run
     /// finds many such rows. The first of them turns the group into a dry run.
@@ -308,6 +311,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
             : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
         Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
         Meet(contention);
+        if (key.Keyspace == KeyspaceSettings.OutboxId && !EmptiesOutboxes && shard.FeedRelays.Outboxes.MustDelay(key))
+            Meet(Obstacle.Queued);
         if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is LockOperation)
             HeldKey ??= key.Key.ToArray();
         IsContendedHere |= isHere && contention == Obstacle.Contended;

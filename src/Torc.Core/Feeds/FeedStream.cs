@@ -1,0 +1,111 @@
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Streams;
+
+namespace Torc.Core.Feeds;
+
+/// <summary>
+/// The rules for a feed's stream. It is an ordinary stream, except that trimming records the last entry that it removes
+/// as <see cref="StreamView.RemovedId"/>, so a reader can tell whether it has missed anything.
+/// </summary>
+public static class FeedStream
+{
+    /// <summary>A smaller last block is rewritten with the new entries, so a slow feed has no tiny blocks.</summary>
+    private const int ReopenedBlockBytesMax = 1 << 10;
+
+    /// <summary>About the most that one trim removes by age, which keeps its turn short.</summary>
+    private const int AgedBytesMax = 8 << 20;
+
+    /// <summary>The size of the entries, without the consumer groups.</summary>
+    public static long BytesOf(in StreamView stream) => stream.Blocks.Length;
+
+    /// <summary>Estimates the number of entries from one entry to the end, from their share of the bytes.</summary>
+    public static long EstimateFrom(in StreamEntries entry, in StreamView stream) =>
+        (long)Math.Ceiling((1 - ((double)entry.Start / BytesOf(stream))) * stream.Count);
+
+    /// <summary>The oldest position after which the stream still has every entry.</summary>
+    public static StreamId StartOf(FeedDefinition feed, in StreamView stream) =>
+        stream.RemovedId > OriginOf(feed) ? stream.RemovedId : OriginOf(feed);
+
+    /// <summary>Whether a reader that continues after a position would miss entries. 0 is the feed's start.</summary>
+    public static bool HasGapAfter(StreamId position, FeedDefinition feed, in StreamView stream) =>
+        position < (position == StreamId.Zero ? stream.RemovedId : StartOf(feed, stream));
+
+    /// <summary>The last ID of a new stream. No entry has it.</summary>
+    public static StreamId OriginOf(FeedDefinition feed) => new((ulong)feed.StartMs, 0);
+
+    /// <summary>Writes the patch that appends outbox entries. Each entry is preceded by its length as a u32.</summary>
+    public static void WriteAppend(in StreamView stream, ReadOnlySpan<byte> entries, long nowMs, ByteWriter to)
+    {
+        using var builder = new StreamBuilder();
+        NewStreamFields fields = FreeList<NewStreamFields>.Rent();
+        long length = stream.Blocks.Length;
+        long kept = length - stream.LastBlock < ReopenedBlockBytesMax ? stream.LastBlock : length;
+        if (kept < length)
+            Reopen(stream.Blocks.At(kept), builder, fields);
+        StreamId id = stream.LastId;
+        int added = 0, blockBytes = 0;
+        for (var rest = new ByteReader(entries); rest.Remaining > 0; added++)
+        {
+            ReadOnlySpan<byte> entry = rest.ReadBlob();
+            if (blockBytes >= StreamBlock.BytesMax)
+            {
+                builder.EndBlock();
+                blockBytes = 0;
+            }
+            blockBytes += entry.Length;
+            id = (ulong)nowMs > id.Ms ? new StreamId((ulong)nowMs, 0) : id.Next;
+            FeedEntry.CopyTo(entry, fields);
+            bool isAdded = builder.TryAdd(id, fields);
+            Check.That(isAdded && !rest.Failed);
+        }
+        FreeList<NewStreamFields>.Return(fields);
+        ReadOnlySpan<byte> blocks = builder.EndBlocks(out int lastBlock);
+        var patch = new PatchWriter(to);
+        patch.Splice(kept, length - kept).Write(blocks);
+        var header = new StreamHeader
+        {
+            BlocksLength = kept + blocks.Length,
+            LastBlock = kept + lastBlock,
+            Count = stream.Count + added,
+            Added = stream.Added + added,
+            LastId = id,
+            RemovedId = stream.RemovedId,
+        };
+        header.Write(patch.Header());
+    }
+
+    /// <summary>The last entry that retention removes, or null if all entries stay.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="oldestMs">Entries with an earlier time are too old.</param>
+    /// <param name="bytesMax">The size that may remain, which can be negative.</param>
+    public static StreamId? FindLastExcess(in StreamView stream, long oldestMs, long bytesMax)
+    {
+        if (stream.Count == 0)
+            return null;
+        StreamBlocks blocks = stream.Blocks;
+        StreamId first = stream.FirstId, from = new((ulong)Math.Max(oldestMs, 0), 0);
+        while (from.Ms > first.Ms + 1 && blocks.Find(from) > AgedBytesMax)
+            from = new StreamId((first.Ms + from.Ms) / 2, 0);
+        long kept = 0;
+        while (blocks.Length - kept > Math.Max(bytesMax, 0))
+            kept = blocks.At(kept).End;
+        StreamId fitting = kept < blocks.Length ? blocks.At(kept).FirstId : StreamId.Max;
+        from = fitting > from ? fitting : from;
+        if (from <= first)
+            return null;
+        StreamEntriesBackwards excess = stream.Backwards(StreamId.Zero, from.Previous);
+        return excess.MoveNext() ? excess.Id : null;
+    }
+
+    private static void Reopen(StreamBlock block, StreamBuilder builder, NewStreamFields fields)
+    {
+        for (var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max); entries.MoveNext();)
+        {
+            StreamFields old = entries.Fields;
+            fields.Begin(old.Left);
+            while (old.MoveNext())
+                fields.Add(old.Name, old.Value);
+            builder.TryAdd(entries.Id, fields);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>
+/// Tells a relay that a replica has entries in an outbox. It is only a hint, and may be lost, repeated or outdated.
+/// <code>version 16 | bytes u32 | key</code>
+/// </summary>
+internal readonly record struct OutboxReport(Version Version, int Bytes, byte[] Key)
+{
+    public static bool TryRead(ReadOnlySpan<byte> body, out OutboxReport report)
+    {
+        var from = new ByteReader(body);
+        report = new OutboxReport(
+            from.ReadVersion(), int.CreateSaturating(from.ReadUInt32()), from.TakeRest().ToArray());
+        return !from.Failed;
+    }
+
+    public void Send(PeerBuffer to, ushort streamPartition)
+    {
+        ByteWriter body = to.Begin(PeerMessageKind.OutboxReport, streamPartition);
+        body.WriteVersion(Version);
+        body.WriteUInt32((uint)Bytes);
+        body.Write(Key);
+        to.End();
+    }
+}

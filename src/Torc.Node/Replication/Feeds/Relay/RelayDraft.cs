@@ -1,0 +1,124 @@
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>
+/// Builds the rows of a <see cref="RelayBatch"/> on a <see cref="Workspace"/>. Each outbox counts as a transaction of
+/// its own there, so one that is in use can be left out. Call <see cref="Clear"/> before anything else uses the shard.
+/// </summary>
+internal sealed class RelayDraft(Shard shard)
+{
+    private const int RetainedBytesMax = 128 << 10;
+
+    private readonly Workspace _workspace = new(shard, shard.Transactions.Fetched) { EmptiesOutboxes = true };
+    private readonly CommandSpec _peek = shard.Commands.Find(RelaySteps.Peek)!;
+    private readonly Request _step = new();
+    private readonly ByteWriter _reply = new(), _entries = new();
+
+    public bool HasEntries => _entries.Length > 0;
+
+    /// <summary>The copy that the last key is waiting for, if any.</summary>
+    public FetchedRow? Missing => _workspace.MissingRows.FirstOrDefault();
+
+    /// <summary>What is in the way of using a key.</summary>
+    public Obstacle Check(byte place, byte[] key, Version priority)
+    {
+        _workspace.Priority = priority;
+        _workspace.BeginTransaction();
+        _workspace.Declare(place, key);
+        return _workspace.Obstacle;
+    }
+
+    /// <summary>Takes the entries of an outbox that fit, and sets <see cref="PendingOutbox.Emptied"/>.</summary>
+    public Obstacle Take(PendingOutbox outbox, Version priority)
+    {
+        _workspace.Priority = priority;
+        _workspace.BeginTransaction();
+        outbox.Emptied = Version.None;
+        int before = _entries.Length;
+        TransactionRow row = _workspace.Find(FeedKeys.OutboxKeyspace, outbox.Key);
+        bool isRead = _workspace.Obstacle == Obstacle.None && TryTake(outbox, row);
+        if (!isRead)
+            _entries.Truncate(before);
+        if (_entries.Length == before)
+            _workspace.DiscardTransaction();
+        return isRead || _workspace.Obstacle != Obstacle.None ? _workspace.Obstacle : Obstacle.NeedsHolds;
+    }
+
+    /// <summary>Appends the entries to the stream. Returns the keys of the batch, or null if that failed.</summary>
+    public BatchKey[]? Seal(StreamRelay relay)
+    {
+        _workspace.BeginTransaction();
+        TransactionRow stream = _workspace.Find(relay.Feed.Place, relay.Key);
+        BeginStep(shard.Commands.Find(RelaySteps.Trim)!, stream);
+        _step.Arguments.Add(relay.FeedArgument);
+        NumberArgument.Add(_step.Arguments, (ulong)_entries.Length);
+        if (_workspace.Obstacle != Obstacle.None || !TryRunStep(stream))
+            return null;
+        BeginStep(shard.Commands.Find(RelaySteps.Append)!, stream);
+        _step.Arguments.Add(relay.FeedArgument);
+        _step.Arguments.Add(_entries.Written);
+        if (!TryRunStep(stream) || !_workspace.TryEndDrafts())
+            return null;
+        BatchKey[] keys =
+            [.. _workspace.Rows.Select(row => row.ToBatchKey(shard.Now.WallMs, shard.Delta) with { Changes = 0 })];
+        Array.Reverse(keys); // the commit record is placed with the first key, which is then the stream
+        return keys;
+    }
+
+    public void Clear()
+    {
+        _workspace.Clear();
+        _step.Arguments.Clear();
+        _reply.ClearAndKeep(RetainedBytesMax);
+        _entries.ClearAndKeep(RetainedBytesMax);
+    }
+
+    private bool TryTake(PendingOutbox outbox, TransactionRow row)
+    {
+        Version version = row.Base!.Value.ReadVersion;
+        // An only replica is never stale, and may keep no tombstone that would show the version.
+        if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
+            version = outbox.Report.Version;
+        int bytesMax = RelaySteps.BytesMaxOf(shard);
+        BeginStep(_peek, row);
+        NumberArgument.Add(_step.Arguments, (ulong)bytesMax);
+        if (version < outbox.Report.Version || !TryRunStep(row))
+            return false;
+        var peeked = new PeekedEntries(_reply.Written);
+        if (!peeked.TryAddTo(_entries, bytesMax))
+            return true;
+        if (!peeked.HasMore)
+        {
+            outbox.Emptied = version;
+            row.Replace(default);
+            return true;
+        }
+        BeginStep(shard.Commands.Find("ltrim")!, row);
+        NumberArgument.Add(_step.Arguments, (ulong)peeked.Count);
+        _step.Arguments.Add("-1"u8);
+        return TryRunStep(row);
+    }
+
+    private void BeginStep(CommandSpec spec, TransactionRow row)
+    {
+        _step.Spec = spec;
+        _step.Kind = spec.Kind;
+        _step.Keyspace = row.Place;
+        _step.Arguments.Clear();
+        _step.Arguments.Add(spec.NameBytes);
+        _step.Arguments.Add(row.Key);
+        _step.RouteByKey(1, shard.View.Map!);
+    }
+
+    private bool TryRunStep(TransactionRow row)
+    {
+        _reply.Clear();
+        _workspace.Run(row, _step, _reply);
+        return _workspace.Obstacle == Obstacle.None && !ReplyReader.IsError(_reply.Written);
+    }
+}

@@ -1,0 +1,69 @@
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>
+/// Moves the outboxes that a <see cref="RelayBatch"/> cannot, with an ordinary transaction that may take holds.
+/// </summary>
+/// <remarks>
+/// That transaction keeps the stream while it waits for an outbox, so each outbox is first read from a quorum. The read
+/// also repairs stale replicas, and shows whether a report was outdated.
+/// </remarks>
+internal sealed class RelayFallback(Shard shard, StreamRelay relay)
+{
+    private const int OutboxesMax = 256, OutboxesPerMoveMax = 128;
+
+    private readonly Queue<PendingOutbox> _readable = new();
+    private int _reads, _moveSize = OutboxesPerMoveMax;
+    private bool _isMoving;
+
+    public bool TryAdd(PendingOutbox outbox)
+    {
+        if (_reads + _readable.Count >= OutboxesMax || !relay.CanRun)
+            return false;
+        _reads++;
+        Version reported = outbox.Report.Version;
+        shard.Background.Run(FeedKeys.OutboxKeyspace, "llen", [outbox.Key], reply => OnRead(outbox, reported, reply));
+        return true;
+    }
+
+    private void OnRead(PendingOutbox outbox, Version reported, ReadOnlySpan<byte> reply)
+    {
+        _reads--;
+        if (ReplyReader.IsError(reply))
+            relay.Forget(outbox);
+        else if (ReplyReader.IntegerOf(reply) == 0)
+            relay.OnDone(outbox, emptied: reported);
+        else
+            _readable.Enqueue(outbox);
+        MoveNext();
+    }
+
+    private void MoveNext()
+    {
+        if (_isMoving || _readable.Count == 0)
+            return;
+        _isMoving = true;
+        List<PendingOutbox> outboxes = PendingOutbox.Take(_readable, _moveSize, RelaySteps.BytesMaxOf(shard));
+        byte[][] arguments = [relay.Key, relay.FeedArgument, .. outboxes.Select(static outbox => outbox.Key)];
+        shard.Background.Run(relay.Feed.Database, RelaySteps.Move, arguments, reply => OnMoved(outboxes, reply));
+    }
+
+    /// <summary>A failure halves the next transaction, so one outbox cannot keep failing the others.</summary>
+    private void OnMoved(List<PendingOutbox> outboxes, ReadOnlySpan<byte> reply)
+    {
+        _isMoving = false;
+        bool hasFailed = ReplyReader.IsError(reply);
+        _moveSize = Math.Clamp(hasFailed ? outboxes.Count / 2 : 2 * _moveSize, 1, OutboxesPerMoveMax);
+        foreach (PendingOutbox outbox in outboxes)
+        {
+            if (hasFailed)
+                relay.Forget(outbox);
+            else
+                relay.OnDone(outbox, emptied: Version.None);
+        }
+        MoveNext();
+    }
+}

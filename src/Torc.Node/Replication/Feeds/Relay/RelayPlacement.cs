@@ -1,0 +1,37 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>Chooses the nodes that report and relay. The choice affects only speed, so nodes may disagree.</summary>
+internal static class RelayPlacement
+{
+    public static ushort PartitionOf(Shard shard, ReadOnlySpan<byte> key) =>
+        (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
+
+    /// <summary>The first healthy replica of a partition, or <see cref="Router.None"/>.</summary>
+    public static int CoordinatorOf(Shard shard, ushort partition) => Router.Coordinator(
+        shard.View, CommandKind.ReadModifyWrite, partition, shard.Node.IsCompleteHere(partition), isLocal: false);
+
+    /// <summary>The node that reports a partition's outboxes first: the relay's own node, if it has them.</summary>
+    public static int ReporterOf(Shard shard, ushort partition, ushort relay) =>
+        shard.View.Map!.IsReplica(partition, relay) && IsHealthy(shard, relay, partition)
+            ? relay
+            : CoordinatorOf(shard, partition);
+
+    /// <summary>A batch with a key of a partition that has no majority could only fail.</summary>
+    public static bool HasMajority(Shard shard, ushort partition)
+    {
+        int healthy = 0;
+        ReadOnlySpan<ushort> replicas = shard.View.Map!.ReplicasOf(partition);
+        foreach (ushort node in replicas)
+            healthy += IsHealthy(shard, node, partition) ? 1 : 0;
+        return 2 * healthy > replicas.Length;
+    }
+
+    private static bool IsHealthy(Shard shard, ushort node, ushort partition) => node == shard.View.Self
+        ? shard.Node.IsCompleteHere(partition)
+        : shard.View.IsUp(node) && shard.View.IsPeerComplete(node, partition);
+}

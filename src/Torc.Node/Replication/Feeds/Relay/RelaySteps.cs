@@ -1,0 +1,57 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>The internal commands of the relay. Their handlers are next to the other stream commands.</summary>
+internal static class RelaySteps
+{
+    /// <summary><c>outbox bytes</c>: the oldest entries that fit, or the first (<see cref="PeekedEntries"/>).</summary>
+    public const string Peek = "torc.feed.peek";
+
+    /// <summary>
+    /// <c>stream feed-id bytes</c>: applies the retention limits, leaving room for so many bytes. Returns the number of
+    /// entries that it has removed.
+    /// </summary>
+    public const string Trim = "torc.feed.trim";
+
+    /// <summary><c>stream feed-id entries</c>: appends the entries.</summary>
+    public const string Append = "torc.feed.append";
+
+    /// <summary><c>stream feed-id outbox [outbox ...]</c>: all the steps, as an ordinary transaction.</summary>
+    public const string Move = "torc.feed.move";
+
+    private const int BatchBytesMax = 512 << 10;
+
+    /// <summary>The most bytes of entries that one transaction moves, unless a single entry is larger.</summary>
+    public static int BytesMaxOf(Shard shard) => Math.Min(BatchBytesMax, shard.RecordBytesMax / 8);
+}
+
+/// <summary>The reply to <see cref="RelaySteps.Peek"/>.</summary>
+internal readonly ref struct PeekedEntries
+{
+    public PeekedEntries(ReadOnlySpan<byte> reply)
+    {
+        var reader = new ReplyReader(reply);
+        reader.ArrayHeader();
+        Count = (int)reader.Integer();
+        HasMore = reader.Integer() != 0;
+        Entries = reader.Bulk();
+    }
+
+    public int Count { get; }
+
+    public bool HasMore { get; }
+
+    /// <summary>Each entry is preceded by its length as a u32.</summary>
+    public ReadOnlySpan<byte> Entries { get; }
+
+    /// <summary>Adds the entries to those of a transaction. Returns false if they have to wait for the next.</summary>
+    public bool TryAddTo(ByteWriter batch, int bytesMax)
+    {
+        if (batch.Length > 0 && batch.Length + Entries.Length > bytesMax)
+            return false;
+        batch.Write(Entries);
+        return true;
+    }
+}

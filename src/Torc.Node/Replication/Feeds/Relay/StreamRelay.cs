@@ -1,0 +1,165 @@
+using System.Globalization;
+using System.Text;
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds.Relay;
+
+/// <summary>
+/// Queues the outboxes of one stream, and runs one <see cref="RelayBatch"/> at a time, so batches grow with the load.
+/// It may forget any outbox, because the replicas repeat their reports.
+/// </summary>
+internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
+{
+    private const int PendingMax = 65_536, OutboxesPerBatchMax = 1_024;
+
+    /// <summary>After so many failures, an outbox goes to the <see cref="RelayFallback"/>.</summary>
+    private const int FailuresMax = 3;
+
+    /// <summary>The pause after a batch gives the consumers a turn. It doubles with each batch that fails.</summary>
+    private const int PauseMs = 2, PauseShiftMax = 7;
+
+    /// <summary>Every batch trims the stream. An idle stream is trimmed this often within its maximum age.</summary>
+    private const int TrimsPerMaxAge = 16, TrimIntervalMsMin = 1_000, TrimIntervalMsMax = 60_000;
+
+    private readonly Dictionary<ulong, PendingOutbox> _pending = [];
+    private readonly Queue<PendingOutbox> _queue = new();
+    private RelayBatch? _batch;
+    private long _resumeMicros, _trimMicros = shard.Deadline(TrimIntervalMsMin);
+    private ulong _endedTurn;
+    private int _failedBatches;
+    private bool _hasBacklog, _hasAlarm, _isTrimming, _isStopped;
+
+    public FeedDefinition Feed => feed;
+
+    public byte[] FeedArgument { get; } = Encoding.ASCII.GetBytes(feed.Id.ToString(CultureInfo.InvariantCulture));
+
+    public byte[] Key => key;
+
+    public ClaimedKey Id { get; } = IdOf(shard, feed.Place, key);
+
+    /// <summary>How long the last commit took.</summary>
+    public int CommitMs { get; set; }
+
+    public bool IsIdle => _isStopped || (_pending.Count == 0 && _batch is null);
+
+    /// <summary>Any replica of the stream relays what it is sent, because the reporter may not reach another.</summary>
+    public bool CanRun => !_isStopped && shard.View is { Refusal: null, ClockIsTrusted: true }
+        && shard.IsReplicaOf(Id.Partition) && shard.IsInSync(Id.Partition);
+
+    private RelayFallback Fallback => field ??= new RelayFallback(shard, this);
+
+    private int TrimIntervalMs =>
+        (int)Math.Clamp(feed.MaxAgeSeconds * 1_000 / TrimsPerMaxAge, TrimIntervalMsMin, TrimIntervalMsMax);
+
+    public void Add(in OutboxReport report)
+    {
+        ClaimedKey id = IdOf(shard, FeedKeys.OutboxKeyspace, report.Key);
+        if (_pending.TryGetValue(id.GateKey, out PendingOutbox? known))
+        {
+            if (report.Version > known.Report.Version && report.Key.AsSpan().SequenceEqual(known.Key))
+                known.Report = report;
+        }
+        else if (_pending.Count < PendingMax)
+        {
+            _queue.Enqueue(_pending[id.GateKey] = new PendingOutbox(id, report));
+        }
+    }
+
+    public void Advance()
+    {
+        if (_batch is null && CanRun && shard.View.Map!.PolicyAt(feed.Place) == KeyspacePolicy.Linearizable)
+        {
+            // Transactions in such a database always take holds.
+            while (_queue.TryPeek(out PendingOutbox? next) && Fallback.TryAdd(next))
+                _queue.Dequeue();
+            return;
+        }
+        if (_batch is null && _queue.Count > 0 && MayBegin())
+            _batch = new RelayBatch(shard, this);
+        _batch?.Advance();
+        // Nothing else may give the shard a turn before its next tick.
+        if (_batch is not null || _queue.Count == 0 || _hasAlarm)
+            return;
+        _hasAlarm = true;
+        if (_resumeMicros <= shard.Now.MonotonicMicros)
+            shard.Commits.Links.RequestTurn();
+        else
+            shard.Outbox.WakeBy(_resumeMicros);
+    }
+
+    public void OnTick()
+    {
+        if (_isTrimming || shard.Now.MonotonicMicros < _trimMicros)
+            return;
+        _trimMicros = shard.Deadline(TrimIntervalMs);
+        _isTrimming = RelayPlacement.CoordinatorOf(shard, Id.Partition) == shard.View.Self;
+        if (_isTrimming)
+            shard.Background.Run(feed.Database, RelaySteps.Trim, [key, FeedArgument, [(byte)'0']], OnTrimmed);
+    }
+
+    public void Stop()
+    {
+        _isStopped = true;
+        _batch?.Advance();
+    }
+
+    public List<PendingOutbox> TakeOutboxes()
+    {
+        List<PendingOutbox> taken = PendingOutbox.Take(_queue, OutboxesPerBatchMax, RelaySteps.BytesMaxOf(shard));
+        _hasBacklog = _queue.Count > 0;
+        taken.RemoveAll(outbox => !RelayPlacement.HasMajority(shard, outbox.Id.Partition) && Forget(outbox));
+        return taken;
+    }
+
+    /// <summary>Takes back an outbox that was dealt with. It is queued again if it has, or may have, more.</summary>
+    public void OnDone(PendingOutbox outbox, Version emptied)
+    {
+        outbox.Failures = 0;
+        if (emptied >= outbox.Report.Version)
+            Forget(outbox);
+        else
+            _queue.Enqueue(outbox);
+    }
+
+    public void OnFailed(PendingOutbox outbox)
+    {
+        if (++outbox.Failures < FailuresMax || !Fallback.TryAdd(outbox))
+            _queue.Enqueue(outbox);
+    }
+
+    public bool Forget(PendingOutbox outbox) => _pending.Remove(outbox.Id.GateKey);
+
+    /// <summary>A batch has appended to the stream.</summary>
+    public void OnAppended() => _trimMicros = shard.Deadline(TrimIntervalMs);
+
+    public void OnBatchEnded(bool hasFailed)
+    {
+        _batch = null;
+        _hasAlarm = false;
+        _endedTurn = shard.Turn;
+        _failedBatches = hasFailed ? Math.Min(_failedBatches + 1, PauseShiftMax) : 0;
+        _resumeMicros = shard.Deadline(_hasBacklog && !hasFailed ? 0 : PauseMs << _failedBatches);
+    }
+
+    private static ClaimedKey IdOf(Shard shard, byte place, byte[] key) =>
+        new(RelayPlacement.PartitionOf(shard, key), Request.GateKeyOf(place, StableHash.Hash64(key)));
+
+    private bool MayBegin()
+    {
+        while (!CanRun && _queue.TryDequeue(out PendingOutbox? outbox))
+            Forget(outbox);
+        return _queue.Count > 0 && shard.Turn > _endedTurn && shard.Now.MonotonicMicros >= _resumeMicros;
+    }
+
+    /// <summary>One trim removes a limited amount, so another follows soon.</summary>
+    private void OnTrimmed(ReadOnlySpan<byte> reply)
+    {
+        _isTrimming = false;
+        if (ReplyReader.IsError(reply) || ReplyReader.IntegerOf(reply) > 0)
+            _trimMicros = shard.Deadline(TrimIntervalMsMin);
+    }
+}
