@@ -39,6 +39,7 @@ using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Transactions;
 
@@ -51,6 +52,7 @@ public static class CommandFamilies
     public static CommandTable CreateTable() => new(
     [
         new(Stateless),
+        new(CaptureCommands.Specs) { ChangeFormat = new ChangeFormat() },
         new([.. ScriptCommands.Specs, .. FunctionCommands.Specs]) { CreateState = static _ => new ScriptCache() },
         new(SearchCommands.Specs)
         {

@@ -66,6 +66,7 @@ public sealed class TorcNode
     private readonly object[] _familyStates;
     private Shard?[] _shards;
     private KeyCounts _keysAtReset = KeyCounts.None;
+    private long _capturedTransactions;
 
     public TorcNode(
         NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits, INodeHost surroundings, CommandTable commands)
@@ -361,6 +362,9 @@ public sealed class TorcNode
         Access.Denials.ResetCounts();
         Volatile.Write(ref _keysAtReset, KeysSinceStart);
     }
+
+    /// <summary>Numbers the transactions that write feed entries. Any thread may call it.</summary>
+    internal long NextCapturedTransaction() => Interlocked.Increment(ref _capturedTransactions);
 
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
 

@@ -20,7 +20,8 @@ internal static class ItemCas
     public static ulong Draw(in WriteContext context, in ItemOptions options)
     {
         RequestId name = context.Request.RequestId;
-        return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(StableHash.Combine(Hash(context.Stamp), name.Node), name.Number));
+        ulong write = StableHash.Combine(Hash(context.Stamp) ^ context.StampSalt, name.Node);
+        return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, name.Number));
     }
 
     /// <summary>Of a live string. One that a Redis command wrote has none stored: its number follows from its version and its bytes.</summary>

@@ -62,7 +62,8 @@ internal static class SeriesCommands
             "Delivers pending samples to a roll-up.")
             with { Event = "ts.add:dest" }),
         Internal(Family.Change(RollUpCommands.Settle, 5, Since, "", RollUpCommands.OnSettle, "RW update",
-            "Marks the pending roll-up samples of a series as delivered.", grows: false)),
+            "Marks the pending roll-up samples of a series as delivered.", grows: false)
+            with { Traits = CommandTraits.KeepsValue }),
         Internal(Family.Read(RollUpCommands.Head, -2, Since, "", RollUpCommands.OnHead,
             "Returns the header of a series.")),
         Internal(Family.Read(RollUpCommands.Open, 3, Since, "", RollUpCommands.OnOpen,

@@ -25,7 +25,8 @@ internal sealed class LongSet : CommandPlan
     {
         CommandBuffer arguments = request.Arguments;
         Shard shard = session.Node.Shards[0];
-        bool isAlone = request is { Ticket: > 0, RequestId.IsNone: true } && session.MultiQueue is null;
+        bool isAlone = request is { Ticket: > 0, RequestId.IsNone: true, NeedsTransaction: false }
+            && session.MultiQueue is null;
         bool isLong = isAlone && ValueAt(request) > 0 && shard.Chunks.BytesMaxOf(arguments[1]) > shard.RecordBytesMax;
         for (int at = 1; at < arguments.Count; at++)
         {

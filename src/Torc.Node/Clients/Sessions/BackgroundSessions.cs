@@ -6,10 +6,12 @@
 
 using System.Collections.Concurrent;
 using System.Text;
+using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Sessions;
 
@@ -30,12 +32,19 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
 
     public void Run(byte database, string command, IEnumerable<byte[]> arguments, BackgroundReply onReply)
     {
-        Session session = _idle.TryPop(out Session? idle) ? idle : Open();
-        session.Keyspace = database;
-        Request request = session.RentRequest();
+        Request request = NewRequest(database, ConsistencyLevel.Quorum, RespProtocol.Resp2);
         request.Arguments.Add(Encoding.ASCII.GetBytes(command));
         foreach (byte[] argument in arguments)
             request.Arguments.Add(argument);
+        _starting.Enqueue((request, onReply));
+    }
+
+    public void RunAsTransaction(Request write, BackgroundReply onReply)
+    {
+        Request request = NewRequest(shard.View.Map!.Places.NameOf(write.Keyspace), write.WriteLevel, write.Protocol);
+        request.Arguments.CopyFrom(write.Arguments);
+        request.RequestId = write.RequestId.Node == RequestId.ByClient ? write.RequestId : RequestId.None;
+        request.NeedsTransaction = true;
         _starting.Enqueue((request, onReply));
     }
 
@@ -71,6 +80,15 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
         Collect(session);
     }
 
+    private Request NewRequest(byte database, ConsistencyLevel writeLevel, RespProtocol protocol)
+    {
+        Session session = _idle.TryPop(out Session? idle) ? idle : Open();
+        session.Keyspace = database;
+        session.WriteLevel = writeLevel;
+        session.Protocol = protocol;
+        return session.RentRequest();
+    }
+
     private Session Open()
     {
         ulong hash = StableHash.Combine(StableHash.Combine(shard.Node.Actor.Value, Index), ++_lastSession);
@@ -78,7 +96,6 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
         {
             Background = this,
             ReadLevel = ConsistencyLevel.Quorum,
-            WriteLevel = ConsistencyLevel.Quorum,
             NoTouch = true,
         };
         session.Login.Reset(); // only now does it know that it belongs to no user

@@ -1,7 +1,7 @@
 // Decides when each command of a Session starts, so that the commands take effect in order, and passes replies to
 // their plans.
 //
-// - A lone command on one key goes straight to its shard.
+// - A lone command on one key goes straight to its shard, unless it writes a key that a feed covers.
 // - Commands that arrive together, or behind an unanswered one, form the Pipeline. Its first plan takes the others
 //   along, and they commit as one group (OptimisticRun). Waiting for each reply would cost a round trip per command.
 // - Any other command is a barrier: it starts when all earlier commands have run, and no input is parsed until it has
@@ -11,6 +11,7 @@
 
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Transactions;
@@ -138,6 +139,13 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>Runs a command that <see cref="KeyOrder"/> can order with other commands on its keys.</summary>
     public void RunOnKey(Request request)
     {
+        if (CapturedCommandPlan.IsFor(request, session.View.Map!))
+        {
+            request.Plan = new PlanContext(session, request, new CapturedCommandPlan());
+            EnqueueWaitingCalls();
+            Enqueue(request);
+            return;
+        }
         bool isFirstToStart = Pipeline.Count == 0 && _calls.Waiting.Count == 0;
         if (isFirstToStart && (request.Order == PipelineOrder.Key || IsOrderedByShard))
         {
@@ -255,7 +263,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         if (waiting > 0 && _calls.AreContinuedBy(request) && request.Spec.Blocking is null && !mayDelay)
             return false;
         bool joins = IsOnOneKey(request.Kind)
-            ? request.Order != PipelineOrder.Key && !mayDelay
+            ? (request.Order != PipelineOrder.Key || CapturedCommandPlan.IsFor(request, session.View.Map!)) && !mayDelay
             : request.Kind == CommandKind.Plan && MayPipeline(request.Spec, request);
         if (waiting == 1 && _unfinished == 2 && !joins)
             StartWaitingCalls();
@@ -350,8 +358,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         : spec is { Blocking: null } && KindOf(spec, request) == CommandKind.Plan
             && (spec.Has(CommandTraits.AtomicAtQuorum) && spec.Has(CommandFlags.ReadOnly)
                 ? !session.Node.Pause.MayDelay
-                : (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum))
-                    && MayGather);
+                : (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum)
+                    || CapturedCommandPlan.CoversPlan(spec, request, session.View.Map)) && MayGather);
 
     private bool MayGather =>
         session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;

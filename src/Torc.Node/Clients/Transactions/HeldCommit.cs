@@ -1,6 +1,7 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
 
@@ -14,6 +15,7 @@ internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
+    private readonly RowCapture?[] _captures; // of the proposal's keys
     private Departures _departures;
     private Shard _shard = null!;
     private Request _request = null!;
@@ -22,12 +24,9 @@ internal sealed class HeldCommit : IShardWork
     {
         _transaction = transaction;
         using var scratch = new ByteWriter();
-        BatchKey[] keys =
-        [
-            .. transaction.Rows.Locked
-                .OrderBy(static row => row.LastCommand)
-                .Select(row => row.ToBatchKey(transaction.Now.WallMs, scratch)),
-        ];
+        TransactionRow[] rows = [.. transaction.Rows.Locked.OrderBy(static row => row.LastCommand)];
+        BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(transaction.Now.WallMs, scratch));
+        _captures = Array.ConvertAll(rows, static row => row.Capture);
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {
             Attempt = attempts,
@@ -56,7 +55,10 @@ internal sealed class HeldCommit : IShardWork
     {
         _shard = shard;
         _request = request;
-        shard.Commits.Commit(_proposal);
+        if (Enumerable.Range(0, _captures.Length).All(HasCurrentFeeds))
+            shard.Commits.Commit(_proposal);
+        else
+            OnEnded(new BatchResult(BatchOutcome.Conflict, []));
     }
 
     /// <summary>
@@ -74,6 +76,14 @@ internal sealed class HeldCommit : IShardWork
             byte database = context.Databases.NameOf(entry.Keyspace);
             context.Issue(LockCommands.NewRequest(context, LockCommands.Rewrite, database, entry.Key, hold: 0));
         }
+    }
+
+    /// <summary>The replicas check the shard's map, so the entries must have been made for the feeds in it.</summary>
+    private bool HasCurrentFeeds(int index)
+    {
+        BatchEntry entry = _proposal.Keys[index].Entry;
+        RowCapture? current = RowCapture.Of(_shard.View.Map!.Feeds, entry.Keyspace, entry.Key);
+        return RowCapture.HaveSameFeeds(_captures[index], current);
     }
 
     private void OnEnded(BatchResult result)

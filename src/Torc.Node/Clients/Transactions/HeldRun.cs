@@ -10,11 +10,14 @@
 // script's flush or an error that ends the transaction, first validates the reads so far (ValidateReads).
 
 using System.Text;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
 
@@ -188,7 +191,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Request request = NewRequest(row, LockCommands.Lock);
             if (!_order.MayWait)
                 request.Arguments.Add(LockCommands.NoWait);
-            if (ignoresValues)
+            row.Capture = RowCapture.Of(Session.View.Map!.Feeds, row.Place, row.Key);
+            bool isOutbox = row.Place == FeedKeys.OutboxKeyspace;
+            if (!_context.Call.RequestId.IsNone && !isOutbox)
+                LockCommands.AddSoughtRequest(request, _context.Call.RequestId);
+            else if (ignoresValues && row.Capture is null && !isOutbox)
                 request.Arguments.Add(LockCommands.NoValue);
             _context.Issue(request);
         }
@@ -197,6 +204,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>The body has run to its end. Fetches whatever it lacked, or commits.</summary>
     public void OnBodyDone()
     {
+        if (!transaction.IsIncomplete)
+            ReportExpiries();
         if (transaction.IsIncomplete)
             HoldNext();
         else if (!TryEvaluateRemotely())
@@ -378,10 +387,46 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         }
         transaction.UndoRun();
+        transaction.IsIncomplete = false;
+        ReportExpiries();
+        if (transaction.IsIncomplete || transaction.Overflow != OutboxOverflow.None
+            || _rows.Locked.Any(static row => row.IsRemote && !row.Remote!.AreKnown))
+        {
+            RunAgain(); // with the outboxes that the rewrite needs
+            return;
+        }
         foreach (TransactionRow row in _rows.Locked)
             row.EndRun();
         _onValidated = onValidated;
         BeginBatch(Phase.Rewriting);
+    }
+
+    /// <summary>A row that is only written again loses its expired data too, so its feeds need an entry.</summary>
+    private void ReportExpiries()
+    {
+        for (int index = 0; index < _rows.Count; index++)
+        {
+            if (_rows[index].IsLocked && _rows[index].HasUnreportedExpiry(transaction.Now.WallMs))
+                new TransactionExecutor(transaction).Expire(_rows[index]);
+        }
+    }
+
+    /// <summary>Releases the keys while the relay empties an outbox, or fails.</summary>
+    private void OnOutboxOverflow()
+    {
+        if (transaction.Overflow == OutboxOverflow.TooLarge)
+        {
+            FailIfValid(transaction.Outboxes.TooLargeError);
+        }
+        else if (++_attempts >= AttemptsMax)
+        {
+            Fail(OutboxWriter.FullError);
+        }
+        else
+        {
+            ReleaseAll();
+            BackOff();
+        }
     }
 
     private void BeginCheck(IEnumerable<TransactionRow> rows, Action<bool> onValidated)
@@ -412,6 +457,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (transaction.Flushes.HasDiverged)
         {
             Fail("another client changed the keys that the script had read"u8);
+            return;
+        }
+        if (transaction.Overflow != OutboxOverflow.None)
+        {
+            OnOutboxOverflow();
             return;
         }
         if (_rows.Locked.FirstOrDefault(static row => row.IsRemote && !row.Remote!.Refusal.IsEmpty) is { } refused)
@@ -463,7 +513,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         Shard limits = Session.Node.Shards[0];
         foreach (TransactionRow row in _rows.Locked.Where(row => row.NeedsChunks(limits)))
-            (_chunks ??= new TransactionChunks(_context)).Add(row, limits);
+        {
+            if (!body.HasStoredChunks || !row.IsManifest)
+                (_chunks ??= new TransactionChunks(_context)).Add(row, limits);
+        }
         if (_chunks?.Waiting > LockedChunksMax && ++_attempts < AttemptsMax / 4)
         {
             ReleaseAll();

@@ -30,6 +30,9 @@ internal interface ITransactionBody
     /// <summary>Another node can run it from its commands alone, and nothing but its reply has to come back.</summary>
     bool IsPortable => false;
 
+    /// <summary>The replicas already have the chunks of any manifest that the body writes.</summary>
+    bool HasStoredChunks => false;
+
     /// <summary>The commands between MULTI and EXEC, or null if the transaction is its call.</summary>
     IReadOnlyList<Request>? QueuedCommands => null;
 

@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
@@ -27,8 +28,9 @@ internal sealed class RowsAfterFlush(
 
     public TransactionOutcome Run(Transaction unit)
     {
-        _isValid = Array.TrueForAll(
-            _entries, entry => entry.Read is null || entry.Read == unit.Find(entry.Keyspace, entry.Key).LastChange);
+        _isValid = Array.TrueForAll(_entries, entry => unit.Find(entry.Keyspace, entry.Key) is var row
+            && (entry.Read is null || entry.Read == row.LastChange)
+            && RowCapture.HaveSameFeeds(entry.Capture, row.Capture));
         foreach (Entry entry in _isValid ? _entries : [])
         {
             if (entry.Value is { } value)
@@ -43,7 +45,7 @@ internal sealed class RowsAfterFlush(
 
     private static Entry EntryOf(TransactionRow row, long wallMs)
     {
-        var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChange);
+        var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChange, row.Capture);
         if (!row.IsChanged)
             return entry;
         LockedValue value = row.FullValueAt(wallMs);
@@ -53,5 +55,6 @@ internal sealed class RowsAfterFlush(
     /// <param name="Read">The version that the script read, or null if it has flushed the key.</param>
     /// <param name="Value">Null if the script did not write the key.</param>
     private readonly record struct Entry(
-        byte Keyspace, byte[] Key, Version? Read, RowKind Kind = default, byte[]? Value = null, long DeadlineMs = 0);
+        byte Keyspace, byte[] Key, Version? Read, RowCapture? Capture, RowKind Kind = default, byte[]? Value = null,
+        long DeadlineMs = 0);
 }

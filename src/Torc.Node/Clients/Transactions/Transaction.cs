@@ -6,11 +6,14 @@
 
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Core.Feeds;
 using Torc.Core.Replication;
+using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
@@ -34,6 +37,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private OptimisticRun? _optimistic;
     private HeldRun? _held;
     private FlushState? _flushes;
+    private OutboxWriter? _outboxes; // of the current run
     private int _holderWaits, _holderPart;
 
     /// <summary>Which replies the transaction is waiting for.</summary>
@@ -89,10 +93,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>The transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
     private bool FollowsFlush => body is RowsAfterFlush;
 
+    private bool MayWrite => context.Call.Spec?.Has(CommandFlags.ReadOnly) != true;
+
     private HeldRun Held => _held ??= new HeldRun(this, body);
 
     private KeyPositions.Places KeysOfCall =>
         _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
+
+    public OutboxWriter Outboxes => _outboxes ??= new OutboxWriter(this);
+
+    public OutboxOverflow Overflow => _outboxes?.Overflow ?? OutboxOverflow.None;
 
     public FlushState Flushes => _flushes ??= new FlushState();
 
@@ -162,6 +172,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             _phase = Phase.Held;
             foreach (int place in KeysOfCall)
                 Add(context.Call.Keyspace, context.Arguments[place]);
+            AddOutboxes();
             Held.HoldNext();
         }
     }
@@ -196,9 +207,30 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         workspace.IsReading = body.IsRead;
         for (int index = 0; index < _rows?.Count; index++)
-            workspace.Declare(Rows[index].Place, Rows[index].Key);
+            Declare(workspace, Rows[index].Place, Rows[index].Key);
         foreach (int place in KeysOfCall)
-            workspace.Declare(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
+            Declare(workspace, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
+    }
+
+    private void Declare(Workspace workspace, byte place, ReadOnlySpan<byte> key)
+    {
+        workspace.Declare(place, key);
+        foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.At(place))
+        {
+            if (MayWrite && feed.Covers(place, key))
+                workspace.Declare(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, key));
+        }
+    }
+
+    /// <summary>Holds the outboxes together with the declared keys, which saves a run and a round trip.</summary>
+    private void AddOutboxes()
+    {
+        FeedTable feeds = context.Session.View.Map!.Feeds;
+        for (int index = feeds.IsEmpty || !MayWrite ? -1 : Rows.Count - 1; index >= 0; index--)
+        {
+            foreach (FeedDefinition feed in RowCapture.Of(feeds, Rows[index].Place, Rows[index].Key)?.Feeds ?? [])
+                Add(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, Rows[index].Key));
+        }
     }
 
     /// <summary>Returns false if the prefetcher had no room for all keys of the call.</summary>
@@ -228,7 +260,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         workspace.IsReading = body.IsRead;
         TransactionOutcome outcome = body.Run(this);
         Workspace = null;
-        return outcome == TransactionOutcome.Done;
+        return outcome == TransactionOutcome.Done && Overflow == OutboxOverflow.None;
     }
 
     private void EndOptimistic(OptimisticRun run)
@@ -272,6 +304,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         TransactionRow row = Rows.FindOrAdd(keyspace, key);
         row.LockId = hold;
         row.AskedMicros = context.Session.Now.MonotonicMicros;
+        row.Capture = RowCapture.Of(context.Session.View.Map!.Feeds, row.Place, key);
         row.Take(reply);
     }
 
@@ -406,6 +439,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void Forget()
     {
         _events?.Clear();
+        _outboxes = null;
         if (_messages is null)
             return;
         foreach ((Request message, _) in _messages)

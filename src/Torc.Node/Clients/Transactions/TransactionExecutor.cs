@@ -3,6 +3,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
@@ -100,6 +101,18 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
             ? reconcile(unit, request, reply)
             : reply;
 
+    /// <summary>Removes what has expired from a held row, and reports that to its feeds.</summary>
+    public void Expire(TransactionRow row)
+    {
+        using var reply = new ByteWriter();
+        Request step = unit.Context.NewRequest(CaptureCommands.Expire);
+        step.Keyspace = row.Keyspace;
+        step.Kind = step.Spec.Kind;
+        step.Arguments.Add(row.Key);
+        Run(step, reply);
+        Session.Return(step);
+    }
+
     private void RunOnRow(Request request, ByteWriter reply)
     {
         TransactionRow row = unit.Find(request.Keyspace, request.Key);
@@ -109,6 +122,8 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
         int replyStart = reply.Length;
         KeyEventList events =
             unit.Workspace?.Run(row, request, reply) ?? row.Run(request, unit.Now, Session.Node.Shards[0], reply);
+        if (row.Capture is { Pending.Count: > 0 })
+            unit.Outboxes.Append(row, request);
         if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
             KeyEventRecord.Write(unit.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);

@@ -170,30 +170,30 @@ internal sealed class ChunkedRows(Shard shard)
         Maintain(key, edit.Row);
     }
 
-    public bool MayPage(ReadOnlySpan<byte> key, in RowView row) => shard.Paging.MayPage(key, row);
+    public bool MayPage(in RecordKey key, in RowView row) => shard.Paging.MayPage(key, row);
 
     /// <summary>A row of at least the store's size for large rows has been written as one record.</summary>
     public void OnWrittenWhole(in RecordKey key, in RowView row)
     {
-        if (MayPage(key.Key, row))
+        if (MayPage(key, row))
             shard.Paging.Records.OnWritten(key, row.MaxVersion, row.Length);
     }
 
     /// <summary>Such a record has been read from disk.</summary>
     public void OnReadWhole(in RecordKey key, in RowView row, ColdRead read)
     {
-        if (MayPage(key.Key, row))
+        if (MayPage(key, row))
             shard.Paging.Records.OnRead(key, row.MaxVersion, row.Length, read);
     }
 
     /// <summary>Starts the work that a change of a large row has made due.</summary>
     public void Maintain(in RecordKey key, LargeRow row)
     {
-        if (row is { Journal: null, IsOrderedByName: false } && (row.Length < BytesMin || !MayChunk(key.Key)))
+        if (row is { Journal: null, IsOrderedByName: false } && (row.Length < BytesMin || !MayChunk(key)))
             return;
         if (row.Journal?.Tail.Length >= Splitter.BytesMax && OwnerOf(key) is var sealing && !sealing.Runs<JournalSeal>())
             sealing.Start(new JournalSeal(sealing, row));
-        if (!row.IsPaged && shard.Paging.MustPage(key.Key, row))
+        if (!row.IsPaged && shard.Paging.MustPage(key, row))
             shard.Paging.Page(OwnerOf(key), row);
         if (IsCheckpointDue(key, row))
             Checkpoint(OwnerOf(key), row);
@@ -281,7 +281,7 @@ internal sealed class ChunkedRows(Shard shard)
 
     private bool IsCheckpointDue(in RecordKey key, LargeRow row) => row.IsPaged
         ? row.Paged is not null && TreeCheckpoint.IsDue(row, BytesMin, shard.Paging.Options)
-        : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key.Key)))
+        : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key)))
             && RowCheckpoint.IsDue(row, BytesMin);
 
     private ChunkOwner? Find(in RecordKey key)
@@ -295,6 +295,9 @@ internal sealed class ChunkedRows(Shard shard)
         }
         return null;
     }
+
+    /// <summary>An outbox stays one record, because it is short-lived and transactions need all of it.</summary>
+    public bool MayChunk(in RecordKey key) => key.Keyspace != KeyspaceSettings.OutboxId && MayChunk(key.Key);
 
     public bool MayChunk(ReadOnlySpan<byte> key) =>
         shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);

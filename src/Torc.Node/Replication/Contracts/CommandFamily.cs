@@ -1,3 +1,4 @@
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 
@@ -14,4 +15,7 @@ public sealed record CommandFamily(IEnumerable<CommandSpec> Specs)
 
     /// <summary>Creates the family's derived data in a shard; see <see cref="RowObservers.Get{T}"/>.</summary>
     internal Func<Shard, IRowObserver>? CreateObserver { get; init; }
+
+    /// <summary>Describes values for change feeds. Only one family has it.</summary>
+    internal IChangeFormat? ChangeFormat { get; init; }
 }

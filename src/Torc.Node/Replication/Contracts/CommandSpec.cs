@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Access;
+using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.ScatterGather;
@@ -247,7 +248,7 @@ public sealed record CommandSpec
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
             ? new BlockingPlan(Blocking)
-        : OnTransaction is not null ? new MultiKeyPlan()
+        : OnTransaction is not null || CapturedCommandPlan.CoversPlan(this, call, map) ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel)
                 || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Torc.Node.Clients.Access;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
@@ -18,6 +19,7 @@ public sealed class CommandTable
     public CommandTable(IReadOnlyList<CommandFamily> families)
     {
         Families = families;
+        ChangeFormat = families.Select(static family => family.ChangeFormat).OfType<IChangeFormat>().SingleOrDefault();
         All = families.SelectMany(static family => family.Specs)
             .OrderBy(static spec => spec.Name, StringComparer.Ordinal).ToArray();
         foreach (CommandSpec spec in All)
@@ -36,6 +38,8 @@ public sealed class CommandTable
     }
 
     public IReadOnlyList<CommandFamily> Families { get; }
+
+    internal IChangeFormat? ChangeFormat { get; }
 
     /// <summary>In order of name, internal ones included.</summary>
     public IReadOnlyList<CommandSpec> All { get; }

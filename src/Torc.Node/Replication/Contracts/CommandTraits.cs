@@ -80,4 +80,7 @@ internal enum CommandTraits
 
     /// <summary>Is internal, but needs no particular coordinator, like a client's command: a step of TS.ADD.</summary>
     OrdinaryStep = 1 << 23,
+
+    /// <summary>Changes how a value is stored and nothing that clients see, so change feeds ignore it.</summary>
+    KeepsValue = 1 << 24,
 }

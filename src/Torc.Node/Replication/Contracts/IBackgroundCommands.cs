@@ -18,6 +18,9 @@ internal interface IBackgroundCommands
     /// <param name="onReply">Is called exactly once, and never during this call.</param>
     void Run(byte database, string command, IEnumerable<byte[]> arguments, BackgroundReply onReply);
 
+    /// <summary>Runs a copy of a routed write as a transaction, with its level, protocol and request ID.</summary>
+    void RunAsTransaction(Request write, BackgroundReply onReply);
+
     /// <summary>Called at the end of a turn. Returns false if there was nothing to do.</summary>
     bool Advance();
 

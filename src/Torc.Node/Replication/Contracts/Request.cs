@@ -114,6 +114,9 @@ public sealed class Request
     /// <summary>The client does not want the reply.</summary>
     internal bool IsMuted { get; set; }
 
+    /// <summary>A shard has found that a feed covers this write, whatever map the session has.</summary>
+    internal bool NeedsTransaction { get; set; }
+
     internal PlanContext? Plan { get; set; }
 
     /// <summary>The command has run completely, and only its reply remains to be sent.</summary>
@@ -305,6 +308,7 @@ public sealed class Request
         BackgroundWork = null;
         (ReplyListener, IsCoalesced, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
         IsDelayed = false;
+        NeedsTransaction = false;
         IsForwardedAsValkey = false;
         DirectReadEpoch = 0;
         Policy = KeyspacePolicy.Lww;

@@ -8,6 +8,7 @@ using Torc.Core.Cells.Trees;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
@@ -131,6 +132,12 @@ public ref struct WriteContext
     /// <summary>The version of the change.</summary>
     internal readonly Version Stamp => _stamp;
 
+    /// <summary>In a transaction, <see cref="Stamp"/> is provisional, and unique only together with this.</summary>
+    internal ulong StampSalt { readonly get; set; }
+
+    /// <summary>The row looks missing, but has an expired value that the key's feeds have not been told of.</summary>
+    internal bool HidesExpiredValue { readonly get; set; }
+
     public readonly CommandBuffer Arguments => Request.Arguments;
 
     [UnscopedRef]
@@ -147,7 +154,9 @@ public ref struct WriteContext
         _stamp = stamp;
         IsLive = _row.IsLive(Now.WallMs);
         WriteResult result = default;
-        if (_row.Large is LargeRow { Paged: { } paged })
+        if (_mode != WriteMode.Transaction && _shard.Diverted.IsCovered(Request))
+            Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownError : DivertedWrites.RefusedError);
+        else if (_row.Large is LargeRow { Paged: { } paged })
             result.Fault = RunOn(paged, faults);
         else
             Request.Spec.OnWrite!(ref this);

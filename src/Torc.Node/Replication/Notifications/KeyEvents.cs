@@ -118,13 +118,15 @@ internal static class KeyEvents
 
     private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist");
     private static readonly byte Evicted = Find("evicted"), Created = Find("new");
-    private static readonly byte FieldsExpired = Find("hexpired"), Set = Find("set"), Restored = Find("restore");
+    private static readonly byte Set = Find("set"), Restored = Find("restore");
     private static readonly byte Overwritten = Find("overwritten"), TypeChanged = Find("type_changed");
     private static readonly byte LastBeforeLevel7 = Find("ts.deleterule:dest");
 
     internal static IEnumerable<string> AllNames => Table.Select(static entry => entry.Name);
 
     public static byte Expired { get; } = Find("expired");
+
+    public static byte FieldsExpired { get; } = Find("hexpired");
 
     /// <summary>A value of <see cref="WriteContext.Event"/> that suppresses the command's notification.</summary>
     public static byte Silent => byte.MaxValue;
@@ -201,6 +203,20 @@ internal static class KeyEvents
         return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
     }
 
+    /// <summary>The one notification that names a change in a feed, or 0 if the handler causes none.</summary>
+    public static byte ForFeed(in WriteContext context, in RowView delta)
+    {
+        byte own = context.Event != 0 ? context.Event : context.Request.Spec.EventNumber;
+        if (own == Silent || own == Created)
+            return 0;
+        if (delta.IsDeleted && KindOf(own) == KeyEventKinds.Generic)
+            return Deleted;
+        return own == Expiry && !delta.HasDeadline ? Persisted : own;
+    }
+
+    /// <summary>Whether a command stores a whole value that comes from another key or from a dump.</summary>
+    public static bool ReplacesValue(CommandSpec spec) => spec.EventNumber == Created || spec.EventNumber == Restored;
+
     /// <summary>The expiry replaces the command's own notification, unless it has also written values.</summary>
     private static KeyEventList OfPastTtl(in WriteContext context, byte own, KeyEventList events, bool isDeleted)
     {
@@ -213,7 +229,7 @@ internal static class KeyEvents
 
     /// <summary>Any write replaces a key that has ended, but only hash commands remove single expired fields.</summary>
     private static KeyEventList OfExpiry(in WriteContext context, byte own) =>
-        !context.IsLive || KindOf(own) == KeyEventKinds.Hash
+        !context.IsLive || own == Expired || KindOf(own) == KeyEventKinds.Hash
             ? Of(Expirations.Find(context.Row, context.Now.WallMs))
             : default;
 

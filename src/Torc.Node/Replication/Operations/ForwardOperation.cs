@@ -330,6 +330,8 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// <summary>Another node that would coordinate it, this one perhaps, or <see cref="Router.None"/>.</summary>
     public int NextCoordinator()
     {
+        if (Shard.Diverted.Wants(_request))
+            return Shard.View.Self;
         int next = _forwards >= Shard.Options.ForwardsMax ? Router.None : CoordinatorWithout(_excluded);
         return next == Router.None && _request.MayBeApplied ? CoordinatorWithout([]) : next;
     }

@@ -1,9 +1,11 @@
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Paging;
@@ -38,6 +40,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private State _state;
     private bool _isOfPeer, _isAwaiting;
     private bool _isLarge; // the row that was read is the one here, and only its summary is kept
+    private RequestId _sought; // see LockCommands.AddSoughtRequest
+    private byte[]? _soughtReply; // from a replica whose row no longer has it
     private Request? _confirming; // asks whether the hold still counts
 
     internal override bool CanBatch => false;
@@ -77,8 +81,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     protected override bool IsUnstarted => _state == State.Acquiring;
 
-    /// <summary>Of a hold that a part of this shard asked for.</summary>
-    protected override RequestId PromiseRequestId => Request.RequestId;
+    /// <summary>The ID that the transaction seeks, or that of a hold that a part of this shard asked for.</summary>
+    protected override RequestId PromiseRequestId =>
+        _sought.IsNone || _soughtReply is not null ? Request.RequestId : _sought;
 
     /// <summary>
     /// The row that was read, without its elements if it is large or the transaction needs no value. The view is valid
@@ -235,6 +240,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
         _isAwaiting = false;
+        _soughtReply = null;
     }
 
     protected override void OnStart()
@@ -244,6 +250,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         LockId = LockCommands.LockIdOf(Request);
         _isOfPeer = Request.Session is null;
         _origin = Request.OriginNode;
+        _sought = LockCommands.SoughtRequestOf(Request);
         _awaited = AwaitedRow.Of(Request.Arguments);
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
@@ -262,6 +269,17 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             OnStart();
         else
             base.OnResume(finished);
+    }
+
+    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
+    {
+        if (_sought.IsNone)
+        {
+            base.OnAlreadyApplied(answer);
+            return;
+        }
+        _soughtReply = answer.ToArray();
+        base.OnPreempted(Version.None); // reads again, without the ID
     }
 
     protected override void ClaimKey() => _claim.Make(Request);
@@ -285,7 +303,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        _isLarge = row is { Large: not null, IsLoaded: true };
+        // An outbox is sent whole, so that the transaction can append to it without another round.
+        _isLarge = row is { Large: not null, IsLoaded: true } && asked.Keyspace != FeedKeys.OutboxKeyspace;
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();
@@ -302,7 +321,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _version = omitsValue
             ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
-        LockedValue value = row.HasEnded(Shard.Now.WallMs) ? LockedValue.Expired : Value;
+        // The transaction reports to the key's feeds what has expired, so it needs that too.
+        bool isCovered = Map.Feeds.Covers(asked.Keyspace, asked.Key), hasEnded = row.HasEnded(Shard.Now.WallMs);
+        byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeEnded(Shard, row)]) : null;
+        LockedValue value = hasEnded ? LockedValue.Expired
+            : isCovered && row.HasFieldDeadlines ? new LockedValue(row.Kind, row.Value, row.DeadlineMs)
+            : Value;
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
         {
             byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
@@ -311,9 +335,24 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         Version promised = Replicas.Length > 1 ? stamp : Version.None;
         byte[]? rowBase =
             Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
-        LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed, rowBase);
+        if (!_sought.IsNone)
+            rowBase = [.. rowBase!, .. RecordOfSought(row)];
+        LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed, rowBase, expired);
         Shard.Replies.End(asked);
         RememberObserved();
+    }
+
+    /// <summary>
+    /// The record of the sought request if the row has lost it, for example with a collected tombstone. A tagged record
+    /// is from before the feed, and may be of an attempt that was never committed, so its reply is left out.
+    /// </summary>
+    private byte[] RecordOfSought(in RowView row)
+    {
+        byte[]? recorded = Shard.ReplacedRequests.TryFind(RecordKey, row, _sought, out byte[] own) ? own : _soughtReply;
+        if (recorded is null)
+            return [];
+        bool isCommitted = Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
+        return AppliedRequests.Encode(_sought, Shard.Now.WallMs, isCommitted ? recorded : []);
     }
 
     /// <summary>Lets the key go until there is something on it.</summary>

@@ -5,6 +5,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -262,7 +263,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     private void Change(in RowView row, bool isLocal, in RecordPlace place)
     {
-        if (_wasRelative && TryEndRelative(row))
+        if ((_wasRelative && TryEndRelative(row)) || TryLeaveForFeed())
             return;
         RememberAttempt();
         Version stamp = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion));
@@ -315,6 +316,18 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _wasRelative = result.IsRelative;
         _wasExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
         Send(result.Version, _delta, applied, last: default);
+    }
+
+    /// <summary>Ends the operation if a feed has begun to cover its key since it started.</summary>
+    private bool TryLeaveForFeed()
+    {
+        if (!Shard.Diverted.MustDivert(Request))
+            return false;
+        if (_wasSent)
+            AnswerUnknown(DivertedWrites.Reason);
+        else
+            Reroute();
+        return true;
     }
 
     private void AnswerUnchanged()

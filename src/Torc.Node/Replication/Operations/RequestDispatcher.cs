@@ -23,6 +23,8 @@ internal sealed class RequestDispatcher(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
+        if (shard.Diverted.TryTake(request))
+            return;
         if (shard.View.Map!.HasFences && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard, request)))
             return;
         request.ApplyPolicy(shard.View.Map!);

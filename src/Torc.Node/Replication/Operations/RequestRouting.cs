@@ -123,6 +123,9 @@ internal sealed class RequestRouting(Shard shard)
             || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
+        // Behind a write that is still forwarded, this one is forwarded and refused too, which keeps their order.
+        if (!here && !mustWait && shard.Diverted.Wants(request))
+            here = !shard.Operations.IsForwarding(ForwardLine.Of(request));
         if (here && !mustWait)
             shard.RunHere(request);
         else if (SiblingRules.Refuses(request)) // forwarding would drop its request ID

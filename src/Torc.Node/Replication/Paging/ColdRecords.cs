@@ -115,7 +115,7 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
             }
             Finished?.Release();
             PagedRows paging = Shard.Paging;
-            if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key.Key, row)
+            if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key, row)
                 && (!mayStayInMemory || paging.Memory.IsTight))
                 paging.Page(owner, row);
         }

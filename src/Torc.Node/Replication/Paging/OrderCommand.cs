@@ -30,7 +30,7 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         Arity = 2,
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write,
-        Traits = CommandTraits.MetadataOnly,
+        Traits = CommandTraits.MetadataOnly | CommandTraits.KeepsValue,
         Keys = KeyPositions.One,
         Summary = "Orders a hash or a set by the hashes of its names.",
         OnWrite = OnWrite,

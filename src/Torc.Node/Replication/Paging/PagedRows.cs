@@ -80,19 +80,19 @@ internal sealed class PagedRows
     public long FetchedNodes { get; set; }
 
     /// <summary>Whether a row that is not paged could be.</summary>
-    public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) => MayPage(key, row.Kind, row.Length);
+    public bool MayPage(in RecordKey key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
     /// <summary>Whether a row that is stored as one record could be paged.</summary>
-    public bool MayPage(ReadOnlySpan<byte> key, in RowView row) => row.Large?.Parts is null && row.IsWhole
+    public bool MayPage(in RecordKey key, in RowView row) => row.Large?.Parts is null && row.IsWhole
         && !row.HasFieldDeadlines && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
     /// Whether a row has to be paged although memory is not short: it is too long, or a replica has asked for the order
     /// that only paging needs.
     /// </summary>
-    public bool MustPage(ReadOnlySpan<byte> key, LargeRow row) =>
+    public bool MustPage(in RecordKey key, LargeRow row) =>
         (row.IsOrderedByName || row.Unsorted is not null || (row.Journal is not null
-            && row.Length >= Math.Min(Options.UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key) / 2)))
+            && row.Length >= Math.Min(Options.UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key.Key) / 2)))
         && MayPage(key, row);
 
     /// <summary>Takes the next step to page a row. Returns the work that it has started, if any.</summary>
@@ -161,7 +161,7 @@ internal sealed class PagedRows
         Memory.OnTurnEnded();
     }
 
-    private bool MayPage(ReadOnlySpan<byte> key, RowKind kind, long length) =>
+    private bool MayPage(in RecordKey key, RowKind kind, long length) =>
         length >= Options.RowBytesMin && PagedValue.Supports(kind) && _shard.IsPersistent
         && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
         && Math.Max(Options.Shape.SequentialLeafBytesMax, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin

@@ -154,7 +154,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         LargeRow row = large.Row;
         if (row.IsPaged && row.Paged is { DirtyBytes: > 0 })
             return shard.Chunks.Checkpoint(shard.Chunks.OwnerOf(key), row) ?? Adopt(shard.Chunks.OwnerOf(key));
-        if (!row.IsPaged && TreeCheckpoint.CanConvert(row) && paging.MayPage(key.Key, row))
+        if (!row.IsPaged && TreeCheckpoint.CanConvert(row) && paging.MayPage(key, row))
         {
             ChunkOwner owner = shard.Chunks.OwnerOf(key);
             if (Rows.TakeUse(_hand) && !isUrgent)

@@ -6,6 +6,7 @@ using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
@@ -31,19 +32,44 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// <summary>Deletes under way; the shard counts them down when they end.</summary>
     public int Outstanding { get; private set; }
 
-    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    private ColdExpirySweep OnDisk => field ??= new ColdExpirySweep(shard, this);
+
+    /// <summary>Returns false unless the record's key or one of its fields has a TTL.</summary>
+    public static bool TryReadExpiring(scoped in RecordView record, out RowView row)
+    {
+        row = default;
+        return (record.Flags & (RecordFlags.HasDeadline | RecordFlags.Tombstone)) == RecordFlags.HasDeadline
+            && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out row);
+    }
+
+    /// <summary>Removes what has expired in a transaction, which reports it to the key's feeds.</summary>
+    public void DeleteCovered(byte keyspace, byte[] key, ExpiredParts parts)
+    {
+        ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+        if (!_inProgress.TryAdd(gateKey, parts))
+            return;
+        Outstanding++;
+        var partition = (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
+        shard.Diverted.Expire(keyspace, key, reply => OnEnded(keyspace, partition, gateKey, reply));
+    }
+
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply) =>
+        OnEnded(request.Keyspace, request.Partition, request.GateKey, reply);
+
+    private void OnEnded(byte keyspace, ushort partition, ulong gateKey, ReadOnlySpan<byte> reply)
     {
         Outstanding--;
-        _inProgress.Remove(request.GateKey, out ExpiredParts parts);
-        if (!reply.SequenceEqual(":1\r\n"u8) || request.Keyspace == KeyspaceSettings.SystemId)
+        _inProgress.Remove(gateKey, out ExpiredParts parts);
+        if (!reply.SequenceEqual(":1\r\n"u8) || keyspace == KeyspaceSettings.SystemId)
             return;
         shard.Keys.Expire(parts, isBySweep: true);
-        shard.Emit(new NodeEvent(NodeEventKind.Expired, request.Partition));
+        shard.Emit(new NodeEvent(NodeEventKind.Expired, partition));
     }
 
     /// <summary>Looks at a bounded number of records, beginning where the last call stopped.</summary>
     public void Run()
     {
+        OnDisk.OnTick();
         int budget = shard.Options.ExpiryRecordsPerTickMax;
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
         int lookedMax = Math.Min(places, PlacesPerTickMax * shard.View.Map.PartitionScale);
@@ -67,9 +93,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     public void Visit(in RecordView record)
     {
         _visited++;
-        if ((record.Flags & RecordFlags.HasDeadline) == 0 || (record.Flags & RecordFlags.Tombstone) != 0)
-            return;
-        if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
+        if (!TryReadExpiring(record, out RowView row))
             return;
         ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
         if (parts != default)
@@ -96,6 +120,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         ScanOutcome outcome = shard.Store.Scan(keyspace, partition, _from, budget, null, this, out ulong end, out _);
         // Records that are not in memory can wait: reads see them as expired anyway.
         _from = outcome == ScanOutcome.Cold ? 0 : end;
+        if (outcome == ScanOutcome.Cold)
+            OnDisk.Add(keyspace, partition);
         foreach ((byte[] key, bool hasTotals, ExpiredParts parts) in _expired)
             Delete(keyspace, key, hasTotals, parts);
         return _visited;
@@ -110,6 +136,11 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// </summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals, ExpiredParts parts)
     {
+        if (shard.View.Map!.Feeds.Covers(keyspace, key))
+        {
+            DeleteCovered(keyspace, key, parts);
+            return;
+        }
         // From a register, and from a hash that goes on, a read takes out what has ended (Registers).
         bool isByRead = !parts.EndsKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
         CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;

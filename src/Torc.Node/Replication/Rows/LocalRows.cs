@@ -202,7 +202,7 @@ internal sealed class LocalRows(
     {
         if (store.Find(key, finished, out RecordView record, out ColdRead? cold) != FindOutcome.Found)
             return cold;
-        if (!record.IsLarge && TryDecode(record, out RowView row) && parted.MayPage(key.Key, row))
+        if (!record.IsLarge && TryDecode(record, out RowView row) && parted.MayPage(key, row))
             store.TryEnlarge(key, record, isForPaging: true);
         if (parted.OwnerOf(key).Row is { } large)
             parted.Maintain(key, large);

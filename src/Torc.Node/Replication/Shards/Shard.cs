@@ -71,6 +71,7 @@ using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Lifecycle;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Hints;
@@ -175,6 +176,7 @@ public sealed class Shard
         Background = TorcNode.NewBackgroundCommands(this);
         _repair = new ShardRepair(this);
         _expiry = new ExpirySweep(this);
+        Diverted = new DivertedWrites(this);
         _flushSweep = new FlushSweep(this);
         _movedPartitions = new MovedPartitionCleanup(this);
         FeedLifecycle = new FeedLifecycle(this, _repair.CatchUp);
@@ -359,6 +361,8 @@ public sealed class Shard
 
     internal PendingBatches Batches => Replicas.Batches;
 
+    internal DivertedWrites Diverted { get; }
+
     internal TurnLog Turns { get; }
 
     internal KeyLocks Locks { get; } = new();
@@ -450,7 +454,7 @@ public sealed class Shard
             FeedRelays.Advance();
         }
         while (_behindHolds.Advance() || Locks.HasReleased || Transactions.Advance() || Homes.Advance()
-            || Commits.HasWork || Background.Advance() || FeedRelays.Outboxes.HasChanges);
+            || Commits.HasWork || Diverted.Advance() || Background.Advance() || FeedRelays.Outboxes.HasChanges);
     }
 
     private void OnKeysReleased()
@@ -487,6 +491,11 @@ public sealed class Shard
 
     private void CoalesceOrRoute(Request request)
     {
+        if (request.Call is not null && Diverted.MustDivert(request))
+        {
+            Route(request); // coalesced writes would share one feed entry
+            return;
+        }
         if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Changes);
         if (request.IsDelayed)

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using Torc.Core.Cells;
 using Torc.Core.Replication;
@@ -87,7 +88,8 @@ internal static class LockCommands
         new()
         {
             Name = Rewrite, Arity = 3, Kind = CommandKind.ReadModifyWrite, Keys = KeyPositions.One,
-            Flags = CommandFlags.Internal | CommandFlags.Write, Traits = CommandTraits.MetadataOnly,
+            Flags = CommandFlags.Internal | CommandFlags.Write,
+            Traits = CommandTraits.MetadataOnly | CommandTraits.KeepsValue,
             Summary = "Writes a row again under a new version.",
             OnWrite = static (ref context) =>
             {
@@ -112,6 +114,23 @@ internal static class LockCommands
 
     public static bool IsNoValue(Request request) => HasOption(request, NoValue);
 
+    /// <summary>
+    /// From cluster level 9, in place of <see cref="NoValue"/>: the base in the reply must include a client's request
+    /// ID if any replica of the quorum remembers it. The option is the ID's eight bytes.
+    /// </summary>
+    public static void AddSoughtRequest(Request hold, RequestId id)
+    {
+        Span<byte> number = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(number, id.Number);
+        hold.Arguments.Add(number);
+    }
+
+    public static RequestId SoughtRequestOf(Request hold) =>
+        hold.Arguments.Count is LockIdAt + 2 or LockIdAt + 3
+        && hold.Arguments[hold.Arguments.Count - 1] is { Length: sizeof(ulong) } number
+            ? new RequestId(RequestId.ByClient, BinaryPrimitives.ReadUInt64LittleEndian(number))
+            : RequestId.None;
+
     /// <summary>The number that names the hold.</summary>
     public static ulong LockIdOf(Request request) => NumberArgument.At(request.Arguments, LockIdAt);
 
@@ -127,11 +146,15 @@ internal static class LockCommands
         return request;
     }
 
-    /// <summary>The reply to a hold. From cluster level 7 it ends with the encoded <see cref="RowBase"/>.</summary>
+    /// <summary>
+    /// The reply to a hold. From cluster level 7 it ends with the encoded <see cref="RowBase"/>. If a feed covers the
+    /// key and it has expired, a <see cref="Feeds.CapturedChange"/> follows.
+    /// </summary>
     public static void Answer(
-        ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed, byte[]? rowBase)
+        ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed, byte[]? rowBase,
+        byte[]? expired)
     {
-        reply.ArrayHeader(rowBase is null ? 8 : 9);
+        reply.ArrayHeader(rowBase is null ? 8 : expired is null ? 9 : 10);
         reply.BulkInteger(row.Length);
         value.Answer(reply);
         Answer(reply, value.Kind == RowKind.None ? Version.None : row.MaxVersion);
@@ -139,6 +162,8 @@ internal static class LockCommands
         reply.BulkInteger(isAgreed ? 1 : 0);
         if (rowBase is not null)
             reply.Bulk(rowBase);
+        if (expired is not null)
+            reply.Bulk(expired);
     }
 
     private static bool HasOption(Request request, ReadOnlySpan<byte> option)

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Protocols.Resp;
@@ -14,12 +15,13 @@ namespace Torc.Node.Replication.Transactions;
 /// the first write are evaluated only once.
 /// </remarks>
 /// <param name="rowBytes">Of the row.</param>
-internal sealed class RemoteCommands(int rowBytes)
+/// <param name="capture">Receives the changes of the commands, if feeds cover the row.</param>
+internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
 {
     /// <summary>A round costs about as much as to fetch so many bytes. After more rounds than the row is worth it is fetched.</summary>
     private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
 
-    private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind)
+    private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind, byte[]? Captured)
     {
         public bool IsRefusal =>
             ReplyReader.IsError(Reply) && ErrorKinds.Of(ReplyReader.ErrorText(Reply)) == ErrorKind.CommandTooLarge;
@@ -86,6 +88,7 @@ internal sealed class RemoteCommands(int rowBytes)
         Answer answer = _answers.ElementAtOrDefault(_next++);
         reply.Write(answer.Reply);
         events = answer.Events;
+        capture?.Pending.AddRange(CapturedChange.Decode(answer.Captured));
         return !IsIncomplete;
     }
 
@@ -99,6 +102,8 @@ internal sealed class RemoteCommands(int rowBytes)
         NumberArgument.Add(arguments, (ulong)now.WallMs);
         // The last command is always sent, because a request without any asks for the whole row.
         _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
+        if (capture is not null && _commands.Count > 0)
+            arguments.Add([(byte)capture.Values]);
         foreach (byte[] command in _commands.Skip(_skipped))
             arguments.Add(command);
     }
@@ -112,7 +117,8 @@ internal sealed class RemoteCommands(int rowBytes)
         for (_tried = _skipped; _tried < _commands.Count; _tried++)
         {
             _answers.Add(new Answer(
-                reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber()));
+                reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber(),
+                capture is null ? null : reader.Bulk().ToArray()));
         }
         _changes = reader.BulkNumber() != 0;
         (_head, _value) = (reader.Bulk().ToArray(), reader.Bulk().ToArray());

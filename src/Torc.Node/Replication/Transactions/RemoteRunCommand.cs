@@ -1,9 +1,11 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Paging;
@@ -22,6 +24,8 @@ namespace Torc.Node.Replication.Transactions;
 /// new <see cref="LockedValue"/>. Without commands, it has the entire value. Null means that the lock has been lost.
 /// A command that exceeds the memory for a paged value gets an error, and so do all later ones. It is not the error of
 /// the whole request, because a script that did not know the earlier replies may not issue that command after all.
+/// If feeds cover the key, one byte with their <see cref="FeedValues"/> precedes the commands, and the reply also has
+/// each command's <see cref="CapturedChange"/>s.
 /// </remarks>
 internal static class RemoteRunCommand
 {
@@ -65,7 +69,11 @@ internal static class RemoteRunCommand
         var now = new Instant((long)NumberArgument.At(arguments, TimeAt), (long)NumberArgument.At(arguments, TimeAt + 1));
         if (arguments.Count == FirstAt && !FullValueLimit.Fits(held, reply))
             return null;
-        reply.ArrayHeader(((arguments.Count - FirstAt) * StringsOfCommand) + 1 + LockedValue.Strings);
+        RowCapture? capture = arguments.Count > FirstAt && arguments[FirstAt] is [byte values]
+            ? new RowCapture([], (FeedValues)values)
+            : null;
+        int extra = capture is null ? 0 : 1, first = FirstAt + extra;
+        reply.ArrayHeader(((arguments.Count - first) * (StringsOfCommand + extra)) + 1 + LockedValue.Strings);
         if (arguments.Count == FirstAt)
         {
             reply.BulkInteger(0);
@@ -74,9 +82,10 @@ internal static class RemoteRunCommand
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
         row.Read(held, isLive: true, Version.None, absence: default);
+        row.Capture = capture;
         using var answer = new ByteWriter();
         Request command = FreeList<Request>.Rent();
-        for (int at = FirstAt; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)
+        for (int at = first; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)
         {
             answer.Clear();
             KeyEventList events = default;
@@ -94,6 +103,9 @@ internal static class RemoteRunCommand
                 events = KeyEvents.ForOlderNodes(events);
             reply.BulkInteger((long)events.Numbers);
             reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
+            if (capture is not null)
+                reply.Bulk(CapturedChange.Encode(capture.Pending));
+            capture?.Pending.Clear();
             command.Reset();
         }
         FreeList<Request>.Return(command);

@@ -36,6 +36,8 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
         OnWrite = OnSwap,
     };
 
+    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
+
     /// <summary>
     /// Only a batch can use the turn that WATCH has claimed, or leave a tombstone for a key that was created and
     /// deleted again. Between sites, a batch is as fast, and does not depend on a distant coordinator after a refusal.
@@ -44,7 +46,7 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
         && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits
-        && !shard.View.IsMultiSite;
+        && !shard.View.IsMultiSite && row.Capture is null;
 
     /// <summary>Returns false if the row has to be committed in a batch.</summary>
     public bool TryBegin(TransactionRow row)

@@ -5,7 +5,9 @@ using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -64,6 +66,15 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>What a write batch validates. Null below cluster level 7, and on a key's only replica.</summary>
     public RowBase? Base { get; set; }
 
+    /// <summary>Null unless feeds cover the key. For a hold, it must be set before the row arrives.</summary>
+    public RowCapture? Capture { get; set; }
+
+    /// <summary>The request ID and reply that the commit has to record in the row, if any.</summary>
+    public byte[]? NewRequest { get; set; }
+
+    /// <summary>The length of the stored row, even of a large one.</summary>
+    public int LengthWhenRead { get; private set; }
+
     /// <summary>The row's position in its <see cref="Workspace"/>.</summary>
     public int Number { get; set; }
 
@@ -105,7 +116,7 @@ internal sealed class TransactionRow : ITurnRow
     public int LastCommand { get; set; }
 
     /// <summary>The unit has changed it. Or a write before the unit was left half done: whoever tells of the row has to write it again.</summary>
-    public bool IsToBeWritten => _isChanged || !_isAgreed;
+    public bool IsToBeWritten => _isChanged || !_isAgreed || NewRequest is not null;
 
     /// <summary>The unit has flushed it since it was held.</summary>
     public bool IsFlushed { get; private set; }
@@ -161,6 +172,8 @@ internal sealed class TransactionRow : ITurnRow
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
+        Capture = null;
+        NewRequest = null;
         Fault = null;
         _rewritten = Version.None;
         UsedBeforeFlush = null;
@@ -173,13 +186,15 @@ internal sealed class TransactionRow : ITurnRow
     public void Take(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);
-        bool hasBase = reader.ArrayHeader() > 8;
+        int strings = reader.ArrayHeader();
         _readBytes = (int)reader.BulkNumber();
+        LengthWhenRead = _readBytes;
         Take(LockedValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isAgreed = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
-        Base = hasBase ? RowBase.Decode(reader.Bulk(), _change) : null;
+        Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _change) : null;
+        Capture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
         IsLocked = true;
         Undo();
     }
@@ -211,7 +226,8 @@ internal sealed class TransactionRow : ITurnRow
         _bytes.Clear();
         _draft = isLive && row.Large is LargeRow large ? new LargeDraft(large) : null;
         _version = isLive && _draft is null ? RowWriter.Copy(_bytes, row) : Version;
-        _readBytes = _draft is null ? row.Length : 0;
+        LengthWhenRead = row.Length;
+        _readBytes = _draft is null ? LengthWhenRead : 0;
         _wasExpired = !isLive && row.HasValue;
         _isChanged = _isPatch = false;
         IsLocked = _isAgreed = true;
@@ -220,6 +236,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>No more commands run in this turn. A large row is as it was, and what they made of it is a patch here.</summary>
     public void EndDraft()
     {
+        Check.That(Capture is not { Pending.Count: > 0 }); // or a commit would have a change without its feed entry
         if (_draft is not { } draft)
             return;
         RowView head = Head;
@@ -247,6 +264,7 @@ internal sealed class TransactionRow : ITurnRow
     public void Undo()
     {
         _isChanged = IsFlushed = false;
+        NewRequest = null;
         _changes = null;
         _isPatch = Remote is not null;
         Remote?.BeginRun();
@@ -336,7 +354,8 @@ internal sealed class TransactionRow : ITurnRow
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
         Check.That(isRow);
         scratch.Clear();
-        RowWriter.WithChanges(scratch, row, _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs));
+        byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs);
+        RowWriter.WithChanges(scratch, row, NewRequest is null ? ids : AppliedRequests.Append(ids, NewRequest));
         var entry = new BatchEntry(Place, Key.ToArray(), _change, scratch.Written.ToArray(), value.Base);
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
         {
@@ -404,7 +423,10 @@ internal sealed class TransactionRow : ITurnRow
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsRegister && !_isPatch && _draft is null && Expirations.HaveCome(Head, now.WallMs))
             _isAgreed = false;
-        if (IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request))
+        bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request)
+            && (Capture is null
+                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(limits) && !Head.IsExpired(now.WallMs)));
+        if (skipsOldValue)
             _isPatch = false; // its handler looks at no value, and what it brings would travel twice
         if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList told))
             return told;
@@ -422,10 +444,15 @@ internal sealed class TransactionRow : ITurnRow
         int replyStart = reply.Length;
         var context = new WriteContext(limits, request, WriteMode.Transaction, now, _delta, reply);
         View(out context.Found);
+        if (Capture is not null)
+        {
+            context.HidesExpiredValue = Capture.Expired is not null && !_isChanged;
+            context.StampSalt = StableHash.Combine(_change.Stamp, _change.ActorValue);
+        }
         WriteResult write = context.Run(Version.Max(_version, First).Following, faults);
         Fault = write.Fault;
         WasFound = write.Statistics.IsHit;
-        if (!write.IsChanged || IsRemote)
+        if (Fault is not null || IsRemote)
             return default;
         if (write.Edit is not null && !limits.Chunks.MayGrow(Key, write.Edit))
         {
@@ -433,6 +460,14 @@ internal sealed class TransactionRow : ITurnRow
             reply.Error($"{ErrorKinds.ValueTooLarge}: the limit is {limits.Chunks.BytesMaxOf(Key)} bytes");
             return default;
         }
+        if (skipsOldValue)
+            Capture?.RecordWithoutValues(context, write.Delta);
+        else
+            Fault = Capture?.Record(limits, context, write, isFirstChange: !_isChanged);
+        if (Fault is not null)
+            reply.Truncate(replyStart);
+        if (Fault is not null || !write.IsChanged)
+            return default;
         (_version, _isChanged) = (write.Version, true);
         _changes = _changes.GetValueOrDefault() + (write.Statistics.IsChange ? 1 : 0);
         if (write.Edit is { } edit)
@@ -449,7 +484,8 @@ internal sealed class TransactionRow : ITurnRow
     public bool TryPop(bool atHead, long wallMs, out ReadOnlySpan<byte> element)
     {
         element = default;
-        if (_draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run || !run.TryPop(out element))
+        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run
+            || !run.TryPop(out element))
             return false;
         return _isChanged = true;
     }
@@ -457,12 +493,53 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
     public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard limits)
     {
-        if (_draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
+        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
             || !limits.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
             return false;
         run.Push(element);
         return _isChanged = true;
     }
+
+    /// <summary>Adds an element to the end of a list that is all in memory, and returns the row's new length.</summary>
+    public int Append(ReadOnlySpan<byte> element)
+    {
+        Check.That(!_isPatch && !IsManifest);
+        View(out RowView row);
+        Version version = Version.Max(_version, First).Following;
+        LargeEdit? edit = (row.Large as LargeRow)?.Push(version, deadlineMs: 0, atHead: false, element);
+        if (edit is not null)
+            _draft!.Take(edit);
+        else
+            AppendInPlace(row.Value, version, element);
+        _version = version;
+        _isChanged = true;
+        _changes ??= 0;
+        return (int)(edit?.Length ?? _bytes.Length);
+    }
+
+    /// <summary>Copies the list only if its header changes length, so that many appends take linear time.</summary>
+    private void AppendInPlace(ReadOnlySpan<byte> packed, Version version, ReadOnlySpan<byte> element)
+    {
+        var elements = new ElementReader(RowKind.List, packed, wallMs: 0);
+        ReadOnlySpan<byte> content = packed[elements.End..];
+        _delta.Clear();
+        RowWriter.BeginValue(_delta, version, RowKind.List, deadlineMs: 0);
+        ElementWriter.Header(_delta, elements.Left + 1);
+        if (_isChanged && _delta.Length + content.Length == _bytes.Length)
+        {
+            _delta.Written.CopyTo(_bytes.Patch(0, _delta.Length));
+        }
+        else
+        {
+            _delta.Write(content);
+            (_bytes, _delta) = (_delta, _bytes);
+        }
+        ElementWriter.Bytes(_bytes, element);
+    }
+
+    /// <summary>A commit would remove expired data from a covered key although no command has changed it.</summary>
+    public bool HasUnreportedExpiry(long wallMs) => Capture is not null && IsToBeWritten && !_isChanged
+        && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HaveCome(Head, wallMs)));
 
     /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
@@ -508,6 +585,6 @@ internal sealed class TransactionRow : ITurnRow
         _wasExpired = value.IsExpired;
         Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
-        Remote = value.IsPatch ? new RemoteCommands(_readBytes) : null;
+        Remote = value.IsPatch ? new RemoteCommands(_readBytes, Capture) : null;
     }
 }

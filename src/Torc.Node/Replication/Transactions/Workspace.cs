@@ -3,6 +3,7 @@ using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Rows;
@@ -375,6 +376,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (shard.Node.ShardOf(key.Partition) != shard.Index)
             stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
         row.Read(found, isLive, stamp, bounds.Absence);
+        row.Capture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
+        if (row.Capture is not null && !isLive && found.HasValue)
+            row.Capture.Expired = RowCapture.DescribeEnded(shard, found);
         if (!IsOnlyReplica)
             row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
         return row;

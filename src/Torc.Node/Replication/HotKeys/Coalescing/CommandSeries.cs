@@ -53,7 +53,7 @@ internal sealed class CommandSeries : TransactionSeries
     {
         Request request = _requests[index];
         _replies.Truncate(StartOf(index));
-        if (_replies.Length > _key.All.SharedBytesMax)
+        if (_replies.Length > _key.All.SharedBytesMax || _key.Shard.Diverted.IsCovered(request))
             return false;
         TransactionRow row = workspace.Find(request.Keyspace, request.Key);
         KeyEventList events = workspace.Run(row, request, _replies);

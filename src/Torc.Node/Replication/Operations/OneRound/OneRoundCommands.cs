@@ -179,6 +179,7 @@ internal sealed class OneRoundCommands(Shard shard)
     public bool IsOpen(in RecordKey key) =>
         shard.View is { Refusal: null, Map: { HasFences: false } map }
         && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
+        && !map.Feeds.Covers(key.Keyspace, key.Key)
         && shard.IsInSync(key.Partition)
         && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
         && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));

@@ -97,6 +97,29 @@ internal static class AppliedRequests
             to, new RowChange(request.RequestId, shard.Now.WallMs, fits ? answer.Written : default), attempt);
     }
 
+    /// <summary>The record of a request that a transaction commits. Only committed rows ever have it.</summary>
+    public static byte[] Encode(RequestId id, long wallMs, ReadOnlySpan<byte> reply)
+    {
+        using var record = new ByteWriter();
+        bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
+        RowChanges.Write(record, new RowChange(id, wallMs, fits ? reply : default));
+        return record.Written.ToArray();
+    }
+
+    /// <summary>Adds such a record to those of a row, and drops the oldest ones beyond the limit.</summary>
+    public static byte[] Append(ReadOnlySpan<byte> named, ReadOnlySpan<byte> record)
+    {
+        using var all = new ByteWriter();
+        int byClients = CountOfClients(named);
+        while (RowChanges.TryRead(ref named, out RowChange change))
+        {
+            if (change.Name.Node != RequestId.ByClient || byClients-- <= ClientIdsMax)
+                RowChanges.Write(all, change);
+        }
+        all.Write(record);
+        return all.Written.ToArray();
+    }
+
     private static int CountOfClients(ReadOnlySpan<byte> named)
     {
         int count = 0;

@@ -255,7 +255,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected virtual bool IsReplacedBy(in RowView row) => false;
 
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
-    protected virtual void OnReady(in RowView row, Version stamp) => Change(row, stamp, last: default);
+    protected virtual void OnReady(in RowView row, Version stamp)
+    {
+        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !Registers.DropsExpirations(this, row))
+        {
+            Change(row, stamp, last: default);
+            return;
+        }
+        Request.MayBeApplied |= WasSent && !IsRead;
+        Shard.Diverted.RunAfterExpiry(Request); // a rewrite would remove the expired data without a feed entry
+        End();
+    }
 
     protected override void OnReadLost(int required) => Wait();
 
@@ -425,6 +435,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (isLate || Shard.Locks.Blocks(RecordKey))
         {
             Park(null); // until the next tick times it out, or the write batch is resolved
+            return;
+        }
+        if (!WasSent && Shard.Diverted.MustDivert(Request))
+        {
+            OnMovedAway();
             return;
         }
         if (!IsRead && !Request.MayBeApplied && !MayStamp())

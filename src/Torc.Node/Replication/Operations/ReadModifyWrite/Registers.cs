@@ -86,6 +86,6 @@ internal sealed class Registers
     /// <summary>
     /// In other keyspaces the sweep has the ended fields of a hash taken out this way, so that watchers hear of it.
     /// </summary>
-    private static bool DropsExpirations(KeyOperation operation, in RowView row) =>
+    public static bool DropsExpirations(KeyOperation operation, in RowView row) =>
         (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldDeadlines)) && Expirations.HaveCome(row, operation.Shard.Now.WallMs);
 }

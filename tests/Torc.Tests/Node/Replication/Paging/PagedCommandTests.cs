@@ -72,7 +72,7 @@ public sealed class PagedCommandTests
         _ => LargeCollectionTests.Draw(random, grows: step / 600 % 3 < 2),
     };
 
-    private static string DrawOfSeries(SeededRandom random, int step)
+    internal static string DrawOfSeries(SeededRandom random, int step)
     {
         int time = random.Below((step + 1) * 10);
         return random.Below(12) switch

@@ -1,0 +1,110 @@
+using Torc.Commands.Types;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Feeds;
+
+namespace Torc.Commands.Feeds;
+
+/// <summary>Writes the value fields of feed entries, as docs/reference/feed-entries.md describes them.</summary>
+internal sealed class ChangeFormat : IChangeFormat
+{
+    /// <summary>A comparison also collects the other side and moved elements, so it may exceed the limit.</summary>
+    private const int ComparedPerWrittenByte = 4;
+
+    public string TypeNameOf(RowKind kind) => DataTypes.NameOf(kind);
+
+    public ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax)
+    {
+        RowKind kind = change.After.Kind;
+        if (change.IsReplacement || kind != change.Before.Kind || IsScalar(kind) || kind == RowKind.Bloom)
+        {
+            return new ChangeValues(
+                wanted.HasFlag(FeedValues.Old) ? Whole(change.Before, change.BeforeMs, isNew: false, bytesMax) : [],
+                Deleted: [],
+                wanted.HasFlag(FeedValues.New) ? Whole(change.After, change.AfterMs, isNew: true, bytesMax) : []);
+        }
+        if (!change.Before.IsLoaded || !change.After.IsLoaded)
+            return ChangeValues.Truncated;
+        var difference = new ElementDifference(kind, bytesMax * ComparedPerWrittenByte);
+        if (change.After.Large is LargeEdit edit)
+            difference.Compare(edit);
+        else
+            difference.Compare(change.Before.Value, change.BeforeMs, change.After.Value, change.AfterMs);
+        return difference.IsTooLarge ? ChangeValues.Truncated : Describe(kind, difference, wanted);
+    }
+
+    private static bool IsScalar(RowKind kind) => kind is RowKind.String or RowKind.Json;
+
+    private static ChangeValues Describe(RowKind kind, ElementDifference difference, FeedValues wanted)
+    {
+        (List<ChangedElement> old, List<ChangedElement> now) = ShownElements.Of(kind, difference);
+        using var deleted = new ByteWriter();
+        foreach (ChangedElement element in kind == RowKind.List ? old : Match(old, now))
+            WriteField(deleted, "del:"u8, element.Name, default);
+        return new ChangeValues(
+            wanted.HasFlag(FeedValues.Old) ? Fields(kind, old, isNew: false, isWhole: false) : [],
+            deleted.Written.ToArray(),
+            wanted.HasFlag(FeedValues.New) ? Fields(kind, now, isNew: true, isWhole: false) : []);
+    }
+
+    /// <summary>Drops the elements that have only moved from both lists, and returns those that are gone.</summary>
+    private static List<ChangedElement> Match(List<ChangedElement> old, List<ChangedElement> now)
+    {
+        if (old.Count == 0 || now.Count == 0)
+            return old;
+        var byName = new Dictionary<byte[], ChangedElement>(BytesComparer.Instance);
+        now.ForEach(element => byName[element.Name] = element);
+        old.RemoveAll(element => byName.TryGetValue(element.Name, out ChangedElement other)
+            && other.Value.AsSpan().SequenceEqual(element.Value) && other.DeadlineMs == element.DeadlineMs
+            && byName.Remove(element.Name));
+        now.RemoveAll(element => !byName.ContainsKey(element.Name));
+        return old.FindAll(element => !byName.ContainsKey(element.Name));
+    }
+
+    /// <summary>Returns null if the value is too large, or is a Bloom filter, whose bits mean nothing.</summary>
+    private static byte[]? Whole(in RowView row, long wallMs, bool isNew, int bytesMax)
+    {
+        if (row.Kind == RowKind.None)
+            return [];
+        if (row.Kind == RowKind.Bloom || !row.IsLoaded || row.ValueLength > bytesMax)
+            return null;
+        if (IsScalar(row.Kind))
+        {
+            using var field = new ByteWriter();
+            FeedEntry.WriteField(field, isNew ? "new"u8 : "old"u8, row.Value);
+            return field.Written.ToArray();
+        }
+        var all = new ElementDifference(row.Kind, bytesMax);
+        all.Compare(default, 0, row.Value, wallMs);
+        return all.IsTooLarge ? null : Fields(row.Kind, ShownElements.Of(row.Kind, all).Now, isNew, isWhole: true);
+    }
+
+    private static byte[] Fields(RowKind kind, List<ChangedElement> elements, bool isNew, bool isWhole)
+    {
+        using var to = new ByteWriter();
+        ReadOnlySpan<byte> prefix = isNew ? "new:"u8 : "old:"u8;
+        if (isNew && isWhole)
+            FeedEntry.WriteField(to, "reset"u8, "1"u8);
+        foreach (ChangedElement element in elements)
+        {
+            if (kind == RowKind.Stream)
+                WriteStreamEntry(to, [.. prefix, .. element.Name, (byte)':'], element.Value);
+            else
+                WriteField(to, prefix, element.Name, element.Value);
+            if (isNew && element.DeadlineMs != 0)
+                FeedEntry.WriteField(to, [.. "expires:"u8, .. element.Name], element.DeadlineMs);
+        }
+        return to.Written.ToArray();
+    }
+
+    private static void WriteStreamEntry(ByteWriter to, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> fields)
+    {
+        for (var field = new FeedEntry(fields); field.MoveNext();)
+            WriteField(to, prefix, field.Name, field.Value);
+    }
+
+    private static void WriteField(
+        ByteWriter to, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
+        FeedEntry.WriteField(to, [.. prefix, .. name], value);
+}

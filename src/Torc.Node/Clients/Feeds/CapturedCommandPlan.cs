@@ -1,0 +1,110 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Transactions;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Transactions;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Clients.Feeds;
+
+/// <summary>
+/// Runs a write of one covered key as a <see cref="Transaction"/>, which also appends to the key's outboxes. Unlike a
+/// <see cref="PipelinedCommandPlan"/>, it falls back to holds, because the command must never run by itself.
+/// </summary>
+internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
+{
+    private const string ResultLostError =
+        "TIMEOUT the outcome is not known: the command was retried, and its result is no longer known";
+
+    /// <summary>A command with more than this part of a record may add too much for one transaction.</summary>
+    private const int RecordOneIn = 4;
+
+    private Transaction? _transaction;
+
+    public KeyUsage Usage { get; } = new();
+
+    public bool IsPortable => !_transaction!.Context.Call.Spec.Has(CommandFlags.Internal);
+
+    public bool HasStoredChunks => true;
+
+    /// <summary>Whether a command on one key needs this plan.</summary>
+    public static bool IsFor(Request call, ClusterMap map) => call.NeedsTransaction
+        || (!map.Feeds.IsEmpty && call.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
+            && map.Feeds.Covers(
+                map.Places.PlaceOf(call.Keyspace), call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]));
+
+    /// <summary>
+    /// Whether a plan writes covered keys, and can run as one transaction. Otherwise each of its steps becomes a
+    /// transaction when it reaches its shard.
+    /// </summary>
+    public static bool CoversPlan(CommandSpec spec, Request call, ClusterMap? map)
+    {
+        if (map is not { Feeds.IsEmpty: false } || spec is not { IsWrite: true, IsScript: false, MakePlan: not null }
+            || spec.Has(CommandFlags.NoMulti | CommandFlags.Internal)
+            || call.Arguments.HeldBytes > call.Session!.Node.ShortCommandBytes / RecordOneIn
+            || spec.Keys.CountIn(call.Arguments) > Transaction.KeysMax)
+            return false;
+        foreach (int place in spec.Keys.Of(call.Arguments))
+        {
+            if (map.Feeds.Covers(map.Places.PlaceOf(call.Keyspace), call.Arguments[place]))
+                return true;
+        }
+        return false;
+    }
+
+    public override void Start(PlanContext context)
+    {
+        _transaction ??= Prepare(context)
+            ?? new Transaction(context, this) { UsesKeysOfCall = true, OptimisticOutcome = BatchOutcome.Rejected };
+        _transaction.Begin();
+    }
+
+    /// <summary>Only holds can find and record a request ID, or tell a tracking client's writes from others.</summary>
+    internal override Transaction? Prepare(PlanContext context) =>
+        !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }
+            ? null
+            : _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
+
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+        _transaction!.OnReply(part, reply);
+
+    public override void OnClosed(PlanContext context) => _transaction?.Close();
+
+    public TransactionOutcome Run(Transaction unit)
+    {
+        Request call = unit.Context.Call;
+        ByteWriter reply = unit.Context.Reply;
+        var executor = new TransactionExecutor(unit, Usage.Begin());
+        reply.Clear();
+        TransactionRow? row = call.RequestId.IsNone
+            ? null
+            : unit.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
+        if (RowChanges.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
+        {
+            reply.Write(RecordedReply.ReplyOf(recorded));
+            AppliedRequests.Translate(reply, call.Protocol);
+            if (reply.Length == 0)
+                reply.Error(ResultLostError);
+            return TransactionOutcome.Done;
+        }
+        executor.Run(call, reply);
+        row?.NewRequest = AppliedRequests.Encode(call.RequestId, unit.Now.WallMs, reply.Written);
+        return TransactionOutcome.Done;
+    }
+
+    public void OnDone(Transaction unit)
+    {
+        Usage.Report(unit.Context.Session.Node);
+        unit.Context.Finish();
+    }
+
+    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    {
+        unit.Context.Reply.Clear();
+        unit.Context.Reply.Error(error);
+        unit.Context.Finish();
+    }
+}

@@ -1,0 +1,134 @@
+using System.Text;
+using Torc.Core.Cells;
+using Torc.Core.Feeds;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Transactions;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Clients.Feeds;
+
+/// <summary>Why a run of a transaction has not appended all its entries, and so must not commit.</summary>
+internal enum OutboxOverflow
+{
+    None,
+
+    /// <summary>The relay has to empty an outbox first.</summary>
+    Full,
+
+    /// <summary>The entries would not even fit into an empty outbox.</summary>
+    TooLarge,
+}
+
+/// <summary>Turns the changes of one run of a transaction into feed entries, and appends them to outboxes.</summary>
+internal sealed class OutboxWriter(Transaction transaction)
+{
+    private readonly byte[] _id = NewId(transaction);
+
+    public static ReadOnlySpan<byte> FullError =>
+        "BUSY too many changes of this key are waiting to enter a change feed, so nothing was changed; "u8
+        + "try again later, and check the feed with TORC.FEED INFO"u8;
+
+    public OutboxOverflow Overflow { get; private set; }
+
+    public byte[] TooLargeError => Encoding.ASCII.GetBytes(
+        $"ERR a transaction or script can add at most {OutboxLimits.MostBytes(Limits)} bytes of entries for one key "
+        + "to a change feed; split it into batches");
+
+    private Shard Limits => transaction.Context.Session.Node.Shards[0];
+
+    /// <summary>Appends the pending changes of a row.</summary>
+    /// <param name="row">A covered row.</param>
+    /// <param name="request">The command that has just run on it, or a step of that command.</param>
+    public void Append(TransactionRow row, Request request)
+    {
+        using var entry = new ByteWriter();
+        foreach (CapturedChange change in row.Capture!.Pending)
+        {
+            foreach (FeedDefinition feed in row.Capture.Feeds)
+            {
+                if (change.SnapshotFeed != 0 && change.SnapshotFeed != feed.Id)
+                    continue;
+                entry.Clear();
+                WriteHeader(entry, request, change);
+                WriteValues(entry, change, feed.Values);
+                Append(transaction.Find(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, row.Key)), entry.Written);
+            }
+        }
+        row.Capture.Pending.Clear();
+    }
+
+    /// <summary>The time tells the runs of a node apart, because each counts from 1.</summary>
+    private static byte[] NewId(Transaction transaction)
+    {
+        TorcNode node = transaction.Context.Session.Node;
+        return Encoding.ASCII.GetBytes(
+            $"{transaction.Now.WallMs:x}-{node.View.Self:x}-{node.NextCapturedTransaction():x}");
+    }
+
+    private static ReadOnlySpan<byte> EventOf(Request request, CapturedChange change)
+    {
+        if (change.SnapshotFeed != 0)
+            return "snapshot"u8;
+        if (change.Event != 0)
+            return KeyEvents.NameOf(change.Event);
+        Request call = request.Call ?? request;
+        foreach (PlanEvent planned in call.Spec.EventsOfPlan?.Invoke(call) ?? [])
+        {
+            if ((planned.Database ?? call.Keyspace) == request.Keyspace
+                && call.Arguments[planned.KeyAt].SequenceEqual(request.Key))
+                return Encoding.ASCII.GetBytes(planned.Name);
+        }
+        if (call.Spec.Has(CommandFlags.Internal))
+            return change.Kind == RowKind.None ? "del"u8 : "restore"u8;
+        return Encoding.ASCII.GetBytes(call.Spec.Name.Replace('|', '-'));
+    }
+
+    private void WriteHeader(ByteWriter entry, Request request, CapturedChange change)
+    {
+        FeedEntry.WriteField(entry, "key"u8, request.Key);
+        FeedEntry.WriteField(entry, "event"u8, EventOf(request, change));
+        FeedEntry.WriteField(entry, "time"u8, transaction.Now.WallMs);
+        FeedEntry.WriteField(entry, "txn"u8, _id);
+        string type = Limits.Commands.ChangeFormat!.TypeNameOf(change.Kind);
+        FeedEntry.WriteField(entry, "type"u8, Encoding.ASCII.GetBytes(type));
+        if (change.DeadlineMs != 0)
+            FeedEntry.WriteField(entry, "expires"u8, change.DeadlineMs);
+    }
+
+    private void WriteValues(ByteWriter entry, CapturedChange change, FeedValues wanted)
+    {
+        if (change.SnapshotFeed != 0)
+            wanted = FeedValues.New;
+        else if (change.Event == KeyEvents.Expired || change.Event == KeyEvents.FieldsExpired)
+            wanted = FeedValues.Old;
+        if (wanted == FeedValues.None)
+            return;
+        byte[]? old = wanted.HasFlag(FeedValues.Old) ? change.Values.Old : [];
+        byte[]? now = wanted.HasFlag(FeedValues.New) ? change.Values.New : [];
+        if (old is null || now is null || change.Values.Deleted is not { } deleted
+            || old.Length + deleted.Length + now.Length > OutboxLimits.ValueBytes(Limits))
+        {
+            FeedEntry.WriteField(entry, "truncated"u8, "1"u8);
+            return;
+        }
+        entry.Write(old);
+        entry.Write(deleted);
+        entry.Write(now);
+    }
+
+    private void Append(TransactionRow outbox, ReadOnlySpan<byte> entry)
+    {
+        if (!outbox.IsLocked || Overflow != OutboxOverflow.None)
+            return; // the transaction will run again
+        int bytes = outbox.Append(entry);
+        transaction.Workspace?.CountCommand(outbox, entry.Length, mayHaveChanged: true);
+        if (bytes - outbox.LengthWhenRead > OutboxLimits.MostBytes(Limits))
+            Overflow = OutboxOverflow.TooLarge;
+        else if (bytes > OutboxLimits.MostBytes(Limits) || outbox.LengthWhenRead > OutboxLimits.FullBytes(Limits))
+            Overflow = OutboxOverflow.Full;
+    }
+}

@@ -1,0 +1,60 @@
+using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Feeds;
+
+/// <summary>
+/// Internal commands that add feed entries which no client's command causes. Like any write of a covered key, they run
+/// as transactions, whether a background session or a step of a plan issues them.
+/// </summary>
+internal static class CaptureCommands
+{
+    /// <summary><c>torc.feed.expire key</c>: removes an expired key or its expired fields. 1 if it did.</summary>
+    public const string Expire = "torc.feed.expire";
+
+    /// <summary>
+    /// <c>torc.feed.snapshot key feed-id</c>: appends the key's <c>snapshot</c> entry for one feed, whose ID is in
+    /// decimal. The reply is 1 if the key exists, and otherwise 0.
+    /// </summary>
+    public const string Snapshot = "torc.feed.snapshot";
+
+    private const int FeedAt = 2;
+
+    public static IEnumerable<CommandSpec> Specs =>
+    [
+        Make(Expire, arity: 2, "Removes an expired key or its expired fields, and reports that to its feeds."),
+        Make(Snapshot, arity: 3, "Adds a key's value to a feed."),
+    ];
+
+    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Expire) || IsSnapshot(spec);
+
+    /// <summary>The ID of the feed, or 0 for any other command.</summary>
+    public static ulong SnapshotFeedOf(Request request) =>
+        IsSnapshot(request.Spec) ? NumberArgument.At(request.Arguments, FeedAt) : 0;
+
+    private static bool IsSnapshot(CommandSpec spec) => ReferenceEquals(spec.Name, Snapshot);
+
+    private static CommandSpec Make(string name, int arity, string summary) => new()
+    {
+        Name = name,
+        Arity = arity,
+        Kind = CommandKind.ReadModifyWrite,
+        Flags = CommandFlags.Internal | CommandFlags.Write,
+        Event = "expired",
+        Keys = KeyPositions.One,
+        Summary = summary,
+        OnWrite = OnWrite,
+    };
+
+    /// <summary>A snapshot removes what has expired too, so that no expiry follows for data that it lacks.</summary>
+    private static void OnWrite(ref WriteContext context)
+    {
+        long wallMs = context.Now.WallMs;
+        if (context.HidesExpiredValue || context.Row.HasEnded(wallMs))
+            context.Delete();
+        else if (Expirations.HaveCome(context.Row, wallMs))
+            context.UpdateValue(context.Row.Kind).Write(Expirations.ValueLeft(context.Row, wallMs));
+        context.Reply.Integer((IsSnapshot(context.Request.Spec) ? context.IsLive : context.Changed) ? 1 : 0);
+    }
+}

@@ -1,0 +1,58 @@
+using Torc.Core.Cells;
+using Torc.Node.Replication.Notifications;
+
+namespace Torc.Node.Replication.Feeds;
+
+/// <summary>
+/// A change of a covered key, before it becomes an entry for each feed. A coordinator sends it to a transaction that
+/// holds the key, if only the coordinator has the value.
+/// <code>
+///  event u8 | kind u8 | expiry time i64 | feed of a snapshot u64 | old, deleted, new: is present u8 | blob
+/// </code>
+/// </summary>
+/// <param name="Event">A number from <see cref="KeyEvents"/>, or 0 if the enclosing command has to name it.</param>
+/// <param name="Kind">The type of the key afterward.</param>
+/// <param name="DeadlineMs">Its expiry time afterward, or 0.</param>
+/// <param name="SnapshotFeed">The ID of the only feed that gets this as a snapshot, or 0 for a real change.</param>
+/// <param name="Values">The values that any of the feeds needs.</param>
+internal sealed record CapturedChange(
+    byte Event, RowKind Kind, long DeadlineMs, ulong SnapshotFeed, ChangeValues Values)
+{
+    public static byte[] Encode(IEnumerable<CapturedChange> changes)
+    {
+        using var to = new ByteWriter();
+        foreach (CapturedChange change in changes)
+        {
+            to.WriteByte(change.Event);
+            to.WriteByte((byte)change.Kind);
+            to.WriteInt64(change.DeadlineMs);
+            to.WriteUInt64(change.SnapshotFeed);
+            WritePart(to, change.Values.Old);
+            WritePart(to, change.Values.Deleted);
+            WritePart(to, change.Values.New);
+        }
+        return to.Written.ToArray();
+    }
+
+    public static List<CapturedChange> Decode(ReadOnlySpan<byte> bytes)
+    {
+        List<CapturedChange> changes = [];
+        for (var from = new ByteReader(bytes); !from.Complete;)
+        {
+            changes.Add(new CapturedChange(
+                from.ReadByte(), (RowKind)from.ReadByte(), from.ReadInt64(), from.ReadUInt64(),
+                new ChangeValues(ReadPart(ref from), ReadPart(ref from), ReadPart(ref from))));
+            Check.That(!from.Failed);
+        }
+        return changes;
+    }
+
+    private static void WritePart(ByteWriter to, byte[]? part)
+    {
+        to.WriteByte(part is null ? (byte)0 : (byte)1);
+        if (part is not null)
+            to.WriteBlob(part);
+    }
+
+    private static byte[]? ReadPart(ref ByteReader from) => from.ReadByte() == 0 ? null : from.ReadBlob().ToArray();
+}

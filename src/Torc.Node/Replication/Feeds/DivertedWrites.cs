@@ -1,0 +1,129 @@
+// Turns the writes of covered keys that reach a shard into transactions. A session does that itself for its commands,
+// so these are the steps of plans, such as a long SET or a roll-up, and commands that were under way when the feed was
+// created. The writes of a key run one at a time in a background session, and its other commands wait behind them.
+//
+// A write that may already have been applied cannot run again in another way. It stays on its route, which finds its
+// outcome, and WriteContext refuses to make a new change.
+
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Replication.Feeds;
+
+internal sealed class DivertedWrites(Shard shard)
+{
+    public const string Reason = "a change feed began to cover the key during the command";
+
+    public const string RefusedError = $"UNAVAILABLE {Reason}, so nothing was changed; try again";
+
+    public const string UnknownError = $"TIMEOUT the outcome is not known: {Reason}; read the key before you retry";
+
+    private const string BusyError = "BUSY earlier writes of this key are taking too long; try again later";
+
+    private readonly Dictionary<ulong, List<(Request Request, long DeadlineMicros)>> _byKey = [];
+    private readonly Queue<ulong> _due = new(); // the keys that have no transaction running
+    private Request? _released;
+
+    /// <summary>Whether a request would change a covered key, which only a transaction may do.</summary>
+    public bool IsCovered(Request request) => shard.View.Map is { Feeds: { IsEmpty: false } feeds }
+        && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
+        && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.KeepsValue);
+
+    /// <summary>Whether a request has to leave its route. A transaction's own commit is refused instead.</summary>
+    public bool MustDivert(Request request) => IsCovered(request) && request is { MayBeApplied: false, Owner: null }
+        && !RequestRouting.IsCommit(request) && !SingleKeyCommit.Is(request.Spec);
+
+    /// <summary>Whether a request has to be diverted, or has to wait behind a write that was.</summary>
+    public bool Wants(Request request) => MustDivert(request) || (_byKey.Count > 0 && MustFollow(request));
+
+    /// <summary>Returns false if the request may take its usual route.</summary>
+    public bool TryTake(Request request)
+    {
+        if (!Wants(request))
+            return false;
+        if (request.Session is null)
+            shard.Replies.Error(request, RefusedError, refused: true); // its node gets the map, and then diverts it
+        else
+            Add(request);
+        return true;
+    }
+
+    /// <summary>Runs a request again after a transaction has removed what has expired from its key.</summary>
+    public void RunAfterExpiry(Request request) => Expire(request.Keyspace, request.Key.ToArray(), reply =>
+    {
+        if (ReplyReader.IsError(reply))
+            shard.Replies.Error(request, ReplyReader.ErrorText(reply).Text(), refused: true);
+        else
+            shard.Route(request);
+    });
+
+    /// <summary>Runs <see cref="CaptureCommands.Expire"/>.</summary>
+    public void Expire(byte place, byte[] key, BackgroundReply onReply) =>
+        shard.Background.Run(shard.View.Map!.Places.NameOf(place), CaptureCommands.Expire, [key], onReply);
+
+    /// <summary>Starts the next request of each key. Returns false if there was nothing to do.</summary>
+    public bool Advance()
+    {
+        bool hasStarted = false;
+        for (int left = _due.Count; left > 0; left--)
+        {
+            ulong gateKey = _due.Dequeue();
+            // Writes that are queued for the key are older, and will come here too.
+            bool mustWait = shard.Gate.HolderOf(gateKey)?.Request.Spec.IsWrite == true;
+            if (mustWait)
+                _due.Enqueue(gateKey);
+            else
+                StartNext(gateKey);
+            hasStarted |= !mustWait;
+        }
+        return hasStarted;
+    }
+
+    private bool MustFollow(Request request) =>
+        request is { Session.Background: null, IsOrdered: true, MayBeApplied: false } && request != _released
+        && _byKey.ContainsKey(request.GateKey);
+
+    private void Add(Request request)
+    {
+        if (!_byKey.TryGetValue(request.GateKey, out List<(Request Request, long DeadlineMicros)>? waiting))
+        {
+            _byKey.Add(request.GateKey, waiting = []);
+            _due.Enqueue(request.GateKey);
+        }
+        int later = waiting.FindIndex(other =>
+            other.Request.Session == request.Session && other.Request.Ticket > request.Ticket);
+        waiting.Insert(later < 0 ? waiting.Count : later, (request, shard.Deadline(shard.Options.ForwardTimeoutMs)));
+    }
+
+    private void StartNext(ulong gateKey)
+    {
+        if (_byKey[gateKey] is not [var (request, deadlineMicros), ..] waiting)
+        {
+            _byKey.Remove(gateKey);
+            return;
+        }
+        waiting.RemoveAt(0);
+        if (!MustDivert(request))
+        {
+            _released = request;
+            shard.Route(request);
+            _released = null;
+            _due.Enqueue(gateKey);
+        }
+        else if (shard.Now.MonotonicMicros > deadlineMicros)
+        {
+            shard.Replies.Error(request, BusyError, refused: true);
+            _due.Enqueue(gateKey);
+        }
+        else
+        {
+            shard.Background.RunAsTransaction(request, reply =>
+            {
+                shard.Replies.Send(request, reply, refused: false);
+                _due.Enqueue(gateKey);
+            });
+        }
+    }
+}

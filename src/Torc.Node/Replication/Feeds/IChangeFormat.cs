@@ -1,0 +1,35 @@
+using Torc.Core.Cells;
+using Torc.Core.Feeds;
+
+namespace Torc.Node.Replication.Feeds;
+
+/// <summary>Describes the values in feed entries. The commands supply it, because the engine knows no types.</summary>
+internal interface IChangeFormat
+{
+    string TypeNameOf(RowKind kind);
+
+    /// <summary>It may throw a page fault, and may give up on values of more than about so many bytes.</summary>
+    ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax);
+}
+
+/// <summary>A key's value before and after a change. The row of a missing key is absent.</summary>
+internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView after, long afterMs)
+{
+    public RowView Before { get; } = before;
+
+    /// <summary>The hash fields that have expired at this time do not count. With 0, all fields count.</summary>
+    public long BeforeMs { get; } = beforeMs;
+
+    public RowView After { get; } = after;
+
+    public long AfterMs { get; } = afterMs;
+
+    /// <summary>The new value is unrelated to the old one, as after RENAME.</summary>
+    public bool IsReplacement { get; init; }
+}
+
+/// <summary>Encoded fields of a <see cref="FeedEntry"/>. A part that is too large is null.</summary>
+internal readonly record struct ChangeValues(byte[]? Old, byte[]? Deleted, byte[]? New)
+{
+    public static ChangeValues Truncated => default;
+}

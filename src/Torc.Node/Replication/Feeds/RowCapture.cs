@@ -1,0 +1,125 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Feeds;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Feeds;
+
+/// <summary>Records what commands do to a transaction's row that feeds cover.</summary>
+/// <remarks>
+/// A commit removes whatever has expired from the rows that it writes. So the first change of a row also records that
+/// expiry, ahead of its own entry. All commands on the row see the same time, so no more can expire later.
+/// </remarks>
+/// <param name="feeds">The feeds that cover the key. None at a coordinator that runs commands for another node.</param>
+/// <param name="values">The values that any of them needs.</param>
+internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
+{
+    public FeedDefinition[] Feeds => feeds;
+
+    public FeedValues Values => values;
+
+    /// <summary>The value that had expired when the row was read. Commands see a missing key instead.</summary>
+    public CapturedChange? Expired { get; set; }
+
+    /// <summary>The changes that are not in the outboxes yet. A row must not be committed with any.</summary>
+    public List<CapturedChange> Pending { get; } = [];
+
+    /// <summary>Returns null if no feed covers the key.</summary>
+    public static RowCapture? Of(FeedTable table, byte place, ReadOnlySpan<byte> key)
+    {
+        if (!table.Covers(place, key))
+            return null;
+        FeedDefinition[] covering = [];
+        FeedValues wanted = FeedValues.None;
+        foreach (FeedDefinition feed in table.At(place))
+        {
+            if (!feed.Covers(place, key))
+                continue;
+            covering = [.. covering, feed];
+            wanted |= feed.Values;
+        }
+        return new RowCapture(covering, wanted);
+    }
+
+    public static bool HaveSameFeeds(RowCapture? one, RowCapture? other) => one is null || other is null
+        ? one == other
+        : one.Feeds.Select(static feed => feed.Id).SequenceEqual(other.Feeds.Select(static feed => feed.Id));
+
+    /// <summary>Describes a stored row that has ended. A short paged value may have to be read at once.</summary>
+    public static CapturedChange DescribeEnded(Shard shard, in RowView row)
+    {
+        if (row.Large is not LargeRow { Paged: { } paged })
+            return DescribeExpiry(shard, row, shard.Now.WallMs);
+        using PageFaults.Scope scope = PageFaults.Blocking.Enter(paged.Cache, reply: null);
+        return DescribeExpiry(shard, row, shard.Now.WallMs);
+    }
+
+    /// <summary>Records a command that has run. Returns a fault, and records nothing, if a page is missing.</summary>
+    public PageFaultException? Record(Shard shard, in WriteContext context, in WriteResult write, bool isFirstChange)
+    {
+        long wallMs = context.Now.WallMs;
+        try
+        {
+            if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HaveCome(context.Row, wallMs)))
+                Pending.Add(Expired ?? DescribeExpiry(shard, context.Row, wallMs));
+            if (CaptureCommands.SnapshotFeedOf(context.Request) is not 0 and ulong feed && context.IsLive)
+            {
+                var whole = new ValueChange(RowView.Absent, wallMs, context.Row, wallMs);
+                Pending.Add(Describe(shard, keyEvent: 0, whole, FeedValues.New) with { SnapshotFeed = feed });
+            }
+            if (write.Statistics.IsChange && !CaptureCommands.Is(context.Request.Spec)
+                && !context.Request.Spec.Has(CommandTraits.KeepsValue))
+                RecordChange(shard, context, write.Delta);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            Pending.Clear();
+            return fault;
+        }
+    }
+
+    /// <summary>Records a command that has replaced a large row of another node with a value over the limit.</summary>
+    public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
+        KeyEvents.ForFeed(context, after), after.Kind, after.DeadlineMs, SnapshotFeed: 0, ChangeValues.Truncated));
+
+    private static CapturedChange DescribeExpiry(Shard shard, in RowView row, long wallMs)
+    {
+        var change = new ValueChange(row, beforeMs: 0, row.HasEnded(wallMs) ? RowView.Absent : row, wallMs);
+        byte keyEvent = row.IsExpired(wallMs) ? KeyEvents.Expired : KeyEvents.FieldsExpired;
+        return Describe(shard, keyEvent, change, FeedValues.Old);
+    }
+
+    private static CapturedChange Describe(Shard shard, byte keyEvent, in ValueChange change, FeedValues wanted)
+    {
+        ChangeValues described = ChangeValues.Truncated;
+        try
+        {
+            if (wanted != FeedValues.None)
+                described = shard.Commands.ChangeFormat!.Describe(change, wanted, OutboxLimits.ValueBytes(shard));
+        }
+        catch (PageFaultException fault) when (!fault.IsTemporary)
+        {
+            // The value is damaged or needs too much memory, which must not keep the key from being deleted.
+        }
+        return new CapturedChange(keyEvent, change.After.Kind, change.After.DeadlineMs, SnapshotFeed: 0, described);
+    }
+
+    private void RecordChange(Shard shard, in WriteContext context, in RowView delta)
+    {
+        long wallMs = context.Now.WallMs;
+        bool isLive = delta.IsLive(wallMs);
+        if (!isLive && !context.IsLive)
+            return;
+        var change = new ValueChange(
+            context.IsLive ? context.Row : RowView.Absent, wallMs, isLive ? delta : RowView.Absent, wallMs)
+        {
+            IsReplacement = KeyEvents.ReplacesValue(context.Request.Spec),
+        };
+        Pending.Add(Describe(shard, KeyEvents.ForFeed(context, delta), change, values));
+    }
+}
