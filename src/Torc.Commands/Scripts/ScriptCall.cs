@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Core.Replication;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -49,7 +50,8 @@ internal sealed class ScriptCall
         ReadOnlySpan<byte> name = call.Arguments[1];
         if (IsOfFunction(call.Spec))
         {
-            if (!cache.Functions.TryFind(name.Text(), out FunctionLibrary? library, out ScriptFunction? function))
+            FunctionTable functions = Levels.IsLocal(call.ReadLevel) ? cache.Functions : cache.QuorumFunctions;
+            if (!functions.TryFind(name.Text(), out FunctionLibrary? library, out ScriptFunction? function))
             {
                 reply.Error("ERR Function not found"u8);
                 return false;

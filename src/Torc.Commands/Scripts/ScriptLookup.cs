@@ -7,9 +7,9 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Commands.Scripts;
 
 /// <summary>
-/// One read of the <see cref="ScriptStore"/>. With several data centers it asks a local quorum, which has every change
-/// that was made while this data center could be reached (<see cref="ScriptStore.Spread"/>). If there is no local
-/// quorum, it asks a majority of all replicas.
+/// One read of the <see cref="ScriptStore"/>, from a majority of all replicas. For a client at a local read level, it
+/// first asks a local quorum, which has every change that was made while this data center could be reached
+/// (<see cref="ScriptStore.Spread"/>).
 /// </summary>
 internal sealed class ScriptLookup
 {
@@ -24,14 +24,17 @@ internal sealed class ScriptLookup
         _command = command;
         _key = key.ToArray();
         _arguments = arguments;
-        bool isLocal = ScriptStore.IsReadLocally(context) && !NeedsStalledReplica(context.Session.View, key);
+        bool isLocal = Levels.IsLocal(context.Call.ReadLevel) && ScriptStore.IsReadLocally(context)
+            && !NeedsStalledReplica(context.Session.View, key);
         Issue(context, isLocal ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum);
     }
+
+    public bool IsLocal => _level == ConsistencyLevel.LocalQuorum;
 
     /// <summary>Returns true if the reply is an error and the read was issued again.</summary>
     public bool TryAgain(PlanContext context, ReadOnlySpan<byte> reply)
     {
-        if (_level == ConsistencyLevel.Quorum || !ReplyReader.IsError(reply))
+        if (!IsLocal || !ReplyReader.IsError(reply))
             return false;
         Issue(context, ConsistencyLevel.Quorum);
         return true;

@@ -67,12 +67,12 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_lookup is not null)
+        if (_lookup is { } lookup)
         {
-            if (_lookup.TryAgain(context, reply))
+            if (lookup.TryAgain(context, reply))
                 return;
             _lookup = null;
-            OnLooked(reply);
+            OnLooked(reply, lookup.IsLocal);
         }
         else if (part == _turnPart)
         {
@@ -159,7 +159,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         return null;
     }
 
-    private void OnLooked(ReadOnlySpan<byte> reply)
+    private void OnLooked(ReadOnlySpan<byte> reply, bool isLocal)
     {
         if (ReplyReader.IsError(reply))
         {
@@ -168,7 +168,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             return;
         }
         if (ScriptCall.IsOfFunction(_context.Call.Spec))
-            ScriptStore.TakeFunctions(Cache, reply);
+            ScriptStore.TakeFunctions(Cache, reply, isLocal);
         else if (!ReplyReader.IsNull(reply) && Torc.Scripts.CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out Torc.Scripts.CompiledScript? script, out _))
             Cache.Add(script);
         Begin();

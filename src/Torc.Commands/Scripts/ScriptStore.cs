@@ -47,13 +47,16 @@ internal static class ScriptStore
     }
 
     /// <summary>Takes what <see cref="InternalCommands.Row"/> answered of the functions into the node's cache.</summary>
-    public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
+    public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply, bool isLocal = false)
     {
         MovedRow? row = MovedRow.From(reply);
         Version version = row?.Version ?? Version.None;
-        if (cache.Functions.Version != version)
-            cache.Functions = FunctionTable.Read(version, row is null ? default : row.Value, cache.Functions);
-        return cache.Functions;
+        FunctionTable functions = cache.Functions;
+        if (functions.Version != version)
+            cache.Functions = functions = FunctionTable.Read(version, row is null ? default : row.Value, functions);
+        if (!isLocal && cache.QuorumFunctions != functions)
+            cache.QuorumFunctions = functions;
+        return functions;
     }
 
     public static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);

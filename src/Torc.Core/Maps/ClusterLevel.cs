@@ -159,7 +159,7 @@ public static class ClusterLevel
     /// <summary>From this level on a replica can be in sync for the local consistency levels only.</summary>
     public const byte LocalCatchUp = 9;
 
-    /// <summary>From this level on each data center reads functions and scripts from its own replicas.</summary>
+    /// <summary>From this level on clients at local levels read functions and scripts from local replicas.</summary>
     public const byte LocalScripts = 9;
 
     /// <summary>From this level on updates and write batches can commit in one round trip between sites.</summary>

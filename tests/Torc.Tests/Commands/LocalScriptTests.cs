@@ -1,3 +1,5 @@
+using Torc.Commands;
+using Torc.Commands.Scripts;
 using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
@@ -13,6 +15,53 @@ public sealed class LocalScriptTests
     {
         _cluster[1].Call("FUNCTION", "LOAD", Library(1)).ShouldBe("$3 lib");
         _hash = _cluster[1].Call("SCRIPT", "LOAD", "return 7")[^40..];
+        foreach (int node in Near.Concat(Far))
+            ReadAt(node, "LOCAL_QUORUM");
+    }
+
+    [Theory]
+    [InlineData("QUORUM")]
+    [InlineData("ONE")]
+    public void A_lookup_at_any_other_level_needs_a_majority(string level)
+    {
+        Array.ForEach(Far, _cluster.Kill);
+        _cluster.Elapse(500);
+        ReadAt(0, level);
+
+        foreach (string command in new[] { "FCALL get 0", "FUNCTION LIST", $"EVALSHA {_hash} 0" })
+            _cluster[0].CallTogether(command).ShouldStartWith("-UNAVAILABLE");
+    }
+
+    [Theory]
+    [InlineData(false, ":2")]
+    [InlineData(true, "-ERR Function not found")]
+    public void A_client_at_quorum_sees_a_change_that_its_data_center_has_missed(bool isDeleted, string reply)
+    {
+        var cluster = new LoopCluster(nodes: 3, dataCentres: 3, factor: 3);
+        int writer = cluster[0].ReplicasOf("functions")[0], stale = (writer + 1) % 3, other = (writer + 2) % 3;
+        cluster[writer].Call("FUNCTION", "LOAD", Library(1)).ShouldBe("$3 lib");
+        cluster[stale].Call("FCALL", "get", "0").ShouldBe(":1");
+        cluster.Cut(writer, stale);
+        cluster.Cut(other, stale);
+        cluster[writer].Call(isDeleted ? ["FUNCTION", "DELETE", "lib"] : ["FUNCTION", "LOAD", "REPLACE", Library(2)]);
+        cluster.Elapse(2 * cluster.Options.OperationTimeoutMs);
+        cluster[writer].TakeOutput().ShouldBe(isDeleted ? "+OK" : "$3 lib");
+
+        cluster[stale].Call("FCALL", "get", "0").ShouldStartWith("-UNAVAILABLE");
+
+        cluster.Heal(writer, stale);
+        cluster.Heal(other, stale);
+        cluster.Run();
+        cluster[stale].Call("FCALL", "get", "0").ShouldBe(reply);
+    }
+
+    [Fact]
+    public void A_local_read_does_not_bring_old_code_back_for_a_transaction_at_quorum()
+    {
+        ScriptStore.TakeFunctions(_cluster[1].Node.Scripts, "$-1\r\n"u8, isLocal: true).Libraries.ShouldBeEmpty();
+        ReadAt(1, "QUORUM");
+
+        _cluster[1].CallTogether("MULTI", "FCALL get 0", "EXEC").ShouldBe("+OK +QUEUED *1 :1");
     }
 
     [Fact]
@@ -65,6 +114,9 @@ public sealed class LocalScriptTests
 
     private static string Library(int result) => "#!lua name=lib\nredis.register_function{function_name='get', "
         + $"callback=function() return {result} end, flags={{'no-writes'}}}}";
+
+    private void ReadAt(int node, string level) =>
+        _cluster[node].Call("TORC.CONSISTENCY", "READ", level).ShouldBe("+OK");
 
     private void ShouldFindAll(int node)
     {

@@ -85,6 +85,24 @@ public sealed class SiteRoundTripTests
             cluster.Call(node, "EVAL return(redis.call('GET','a')+redis.call('GET','b')) 2 a b").ShouldBe((":3", 1));
     }
 
+    [Theory]
+    [InlineData("QUORUM", 2)]
+    [InlineData("LOCAL_QUORUM", 1)]
+    public void Only_a_lookup_at_quorum_adds_a_round_trip_to_a_script(string level, int withLookup)
+    {
+        var cluster = new SiteCluster("1+1+1", nodes: 3, shards: 1);
+        (LoopNode loader, LoopNode caller) = (cluster.Nodes[0], cluster.Nodes[1]);
+        const string body = "return(redis.call('INCR',KEYS[1]))";
+        string hash = cluster.Call(loader, $"SCRIPT LOAD {body}").Replies[^40..];
+        loader.Call("FUNCTION", "LOAD", $"#!lua name=lib\nredis.register_function('add', function(KEYS) {body} end)");
+        cluster.AwaitReplies(loader);
+        caller.CallTogether($"TORC.CONSISTENCY READ {level}").ShouldBe("+OK");
+
+        cluster.Call(caller, $"EVALSHA {hash} 1 a").ShouldBe((":1", withLookup));
+        cluster.Call(caller, $"EVALSHA {hash} 1 b").ShouldBe((":1", 1));
+        cluster.Call(caller, "FCALL add 1 c").ShouldBe((":1", withLookup));
+    }
+
     [Fact]
     public void Busy_keys_get_a_home_in_the_site_of_their_clients()
     {
