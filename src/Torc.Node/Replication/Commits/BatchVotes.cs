@@ -86,6 +86,8 @@ internal sealed class BatchVotes
 
     public bool HasMovingKey { get; }
 
+    public bool NeedsEverySite => _level is ConsistencyLevel.EachQuorum or ConsistencyLevel.All;
+
     public bool IsPrepared => FirstKeyWithoutQuorum(static part => part is { IsLost: false, Vote: not null }) < 0;
 
     /// <summary>The first key that cannot be prepared even if all outstanding votes are in favor, or -1.</summary>

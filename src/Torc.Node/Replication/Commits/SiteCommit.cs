@@ -28,10 +28,13 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
     public bool HasUnanimousSite => _deciding.Exists(
         static site => Array.TrueForAll(site, static part => part.Vote is { } vote && SiteVotes.IsReported(vote)));
 
-    /// <summary>Returns null unless the batch needs exactly one other site for its quorums.</summary>
+    /// <summary>
+    /// Returns null unless the batch needs exactly one other site for its majorities. A batch that needs every site, as
+    /// in an active-active database, must stay abortable, or an unnoticed cut would lock out local writes.
+    /// </summary>
     public static SiteCommit? TryCreate(Shard shard, BatchVotes votes)
     {
-        if (!shard.View.IsMultiSite || votes.HasMovingKey)
+        if (!shard.View.IsMultiSite || votes.HasMovingKey || votes.NeedsEverySite)
             return null;
         var commit = new SiteCommit(shard, shard.View.Map!, votes);
         return !votes.CouldBeQuorum(commit.IsUsableHere) && commit.SitesThatComplete(commit.IsUsableHere).Any()

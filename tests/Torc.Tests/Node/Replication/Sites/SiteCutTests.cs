@@ -47,11 +47,11 @@ public sealed class SiteCutTests
     }
 
     [Fact]
-    public void An_active_active_transaction_takes_one_round_trip_but_needs_a_majority_in_its_own_site()
+    public void An_active_active_transaction_takes_two_round_trips_and_needs_a_majority_in_its_own_site()
     {
         SiteCluster cluster = ActiveActive("3+3", nodes: 6);
         string[] transaction = ["MULTI", "INCR a", "INCR b", "EXEC"];
-        cluster.Call(cluster.Nodes[0], transaction).ShouldBe(("+OK +QUEUED +QUEUED *2 :1 :1", 1));
+        cluster.Call(cluster.Nodes[0], transaction).ShouldBe(("+OK +QUEUED +QUEUED *2 :1 :1", 2));
 
         cluster.Loop.Cut(0, 2);
         cluster.Loop.Cut(0, 4);
@@ -62,14 +62,43 @@ public sealed class SiteCutTests
         cluster.Call(cluster.Nodes[1], "GET a").Replies.ShouldBe("$1 1");
     }
 
+    /// <summary>The cut begins this long after the transaction in site 0. A round trip takes 80 ms.</summary>
+    [Theory]
+    [InlineData(-200, false, false)]
+    [InlineData(0, false, false)]
+    [InlineData(20, false, false)]
+    [InlineData(60, false, true)]
+    [InlineData(100, true, true)]
+    [InlineData(140, true, true)]
+    [InlineData(180, false, true)]
+    [InlineData(220, false, false)]
+    public void A_cut_locks_active_active_keys_only_if_it_interrupts_their_commit(
+        int cutAtMs, bool isLockedHere, bool isLockedThere)
+    {
+        SiteCluster cluster = ActiveActive("2+2", nodes: 4);
+        cluster.Loop.Elapse(400);
+        if (cutAtMs < 0)
+        {
+            CutOff(cluster, site: 0);
+            cluster.Loop.Elapse(-cutAtMs);
+        }
+        cluster.Nodes[0].CallTogether("MULTI", "INCR a", "INCR b", "EXEC");
+        cluster.Loop.Elapse(Math.Max(cutAtMs, 0));
+        CutOff(cluster, site: 0);
+        cluster.Loop.Elapse(2 * cluster.Loop.Options.PeerSilenceMs);
+
+        (WriteLocally(cluster, cluster.Nodes[2]) != "+OK", WriteLocally(cluster, cluster.Nodes[1]) != "+OK")
+            .ShouldBe((isLockedHere, isLockedThere));
+    }
+
     [Fact]
     public void A_node_that_is_alone_in_its_site_does_not_let_a_silent_site_decide()
     {
-        SiteCluster cluster = ActiveActive("1+1", nodes: 2);
-        LoopNode node = cluster.Nodes[0];
-        CutOff(cluster, site: 0);
+        SiteCluster cluster = WithKeys("2+2+1", nodes: 5);
+        LoopNode node = cluster.Nodes[2];
+        CutOff(cluster, site: 2);
         WriteLocally(cluster, node).ShouldBe("+OK");
-        cluster.Loop.Elapse(400);
+        cluster.Loop.Elapse(1_000); // the write has bypassed its relays, and no replica has answered
 
         node.CallTogether("MULTI", "INCR a", "INCR b", "EXEC");
         cluster.Loop.Elapse(2 * cluster.Loop.Options.PeerSilenceMs);
