@@ -2,6 +2,8 @@ using System.Text;
 using Torc.Base;
 using Torc.Core.Replication;
 using Torc.Node;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Checkers;
@@ -30,6 +32,7 @@ public sealed record ActiveActiveResult(ulong Seed, string Summary, IReadOnlyLis
 public sealed class ActiveActiveRun
 {
     private const long DurationMicros = 10_000_000, ConvergenceMicrosMax = 60_000_000, StepMicros = 500_000;
+    private const long PollMicros = 10_000;
     internal const int ConvergenceInvariant = 10;
 
     private readonly LoadedCluster _cluster;
@@ -106,15 +109,17 @@ public sealed class ActiveActiveRun
         string[][] values = [.. keys.Select(key => key.Key.TokensIn(ReadFinalValue(key.Key)))];
         var checker = new SiteChecker(faults, CollectReports());
         checker.CheckAvailability(calls);
-        if (!settings.Paging.IsAny) // paging a hash is a global write, and these runs page a new one all the time
-            checker.CheckLatency(calls, 2 * oneWayMicros);
+        checker.CheckLatency(calls, 2 * oneWayMicros);
         foreach ((IGrouping<TokenKey, SiteCall> key, string[] value) in keys.Zip(values))
             checker.CheckKey(key.Key, [.. key], value);
         SiteCall[] writes = [.. calls.Where(static call => call.IsAcknowledgedAdd)];
+        string paging = settings.Paging.IsAny
+            ? $"{calls.Count(static call => call.OverlapsPaging)} of {calls.Length} calls during paging, "
+            : "";
         string summary = $"{_cluster.Map.Nodes.Count} nodes in {_sites} sites, {faults.Cuts.Count} cuts, "
             + $"{faults.LocalFaults.Count} other faults, {writes.Length} writes ({writes.Count(checker.IsDuringCut)} "
             + $"during cuts, {writes.Count(static call => call.Action == SiteAction.AddGlobally)} global, "
-            + $"{checker.LostWrites} lost), {(settings.Paging.IsAny ? "paged, " : "")}hash {_cluster.Queue.Hash:x16}";
+            + $"{checker.LostWrites} lost), {paging}hash {_cluster.Queue.Hash:x16}";
         return new ActiveActiveResult(seed, summary, checker.Violations);
     }
 
@@ -124,10 +129,21 @@ public sealed class ActiveActiveRun
         for (int number = 0; number < _sites * SiteClient.PerSite; number++)
             clients.Add(new SiteClient(_cluster.Callers, number, _sites, _cluster.Random.Fork($"client {number}")));
         clients.ForEach(static client => client.Start());
-        _cluster.Run(DurationMicros);
+        for (long elapsed = 0; elapsed < DurationMicros; elapsed += PollMicros)
+        {
+            _cluster.Run(PollMicros);
+            clients.ForEach(client => client.NotePaging(IsBeingPaged));
+        }
         clients.ForEach(static client => client.Stop());
         Check.That(_cluster.RunUntil(() => !clients.Exists(static client => client.IsBusy), ConvergenceMicrosMax));
         return [.. clients.SelectMany(static client => client.Calls)];
+    }
+
+    private bool IsBeingPaged(TokenKey key)
+    {
+        ulong gateKey = Request.GateKeyOf(keyspace: 0, StableHash.Hash64(Encoding.UTF8.GetBytes(key.Name)));
+        return _cluster.Machines.All.SelectMany(static machine => machine.Host?.Node.Shards ?? [])
+            .Any(shard => shard.Gate.HolderOf(gateKey)?.Request.Spec.Name == OrderCommand.Name);
     }
 
     private Violation? AwaitConvergence()

@@ -24,10 +24,10 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
             Fail(AvailabilityInvariant, $"a local command failed: {call}");
     }
 
-    /// <summary>Nine in ten of those commands are faster than a round trip between sites.</summary>
+    /// <summary>Nine in ten of those commands are faster than a round trip between sites, apart from paging.</summary>
     public void CheckLatency(SiteCall[] calls, long roundTripMicros)
     {
-        SiteCall[] local = Array.FindAll(calls, MustSucceed);
+        SiteCall[] local = Array.FindAll(calls, call => MustSucceed(call) && !call.OverlapsPaging);
         int slow = local.Count(call => call.EndMicros - call.StartMicros >= roundTripMicros);
         if (slow >= local.Length / 10)
             Fail(AvailabilityInvariant, $"{slow} of {local.Length} local commands took a round trip between sites");

@@ -22,6 +22,9 @@ internal enum SiteAction
 internal sealed record SiteCall(
     int Site, TokenKey Key, SiteAction Action, string Token, long StartMicros, long EndMicros, RespValue? Reply)
 {
+    /// <summary>The key was being ordered for its first paging, which needs all replicas, during the call.</summary>
+    public bool OverlapsPaging { get; init; }
+
     public bool IsDone => Reply is { IsError: false };
 
     public bool IsAcknowledgedAdd => IsDone && Action is SiteAction.AddLocally or SiteAction.AddGlobally;
@@ -49,7 +52,8 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
         Level = ConsistencyLevel.LocalQuorum,
     };
 
-    private bool _isStopped;
+    private bool _isStopped, _overlapsPaging;
+    private TokenKey? _pending;
 
     public List<SiteCall> Calls { get; } = [];
 
@@ -65,6 +69,10 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
 
     public void Stop() => _isStopped = true;
 
+    /// <summary>Sets <see cref="SiteCall.OverlapsPaging"/> for the call in progress.</summary>
+    public void NotePaging(Func<TokenKey, bool> isBeingPaged) =>
+        _overlapsPaging |= _pending is { } key && isBeingPaged(key);
+
     private void Send()
     {
         if (_isStopped)
@@ -72,9 +80,15 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
         long start = context.Queue.NowMicros;
         (TokenKey key, SiteAction action) = Draw(start);
         string token = $"{number}.{Calls.Count}";
+        _pending = key;
+        _overlapsPaging = false;
         _caller.Call(CommandsFor(key, action, token), PatienceMicros, replies =>
         {
-            Calls.Add(new SiteCall(Site, key, action, token, start, context.Queue.NowMicros, replies?[^1]));
+            Calls.Add(new SiteCall(Site, key, action, token, start, context.Queue.NowMicros, replies?[^1])
+            {
+                OverlapsPaging = _overlapsPaging,
+            });
+            _pending = null;
             if (random.Chance(0.05))
                 _caller.Leave();
             Start();

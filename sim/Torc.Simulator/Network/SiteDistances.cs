@@ -6,8 +6,6 @@ public sealed record SiteDistances(int Count, long FirstToSecond, long FirstToTh
     /// <summary>Higher addresses belong to clients and client ports, and a client is always near its node.</summary>
     private const int PeerHostsMax = 100;
 
-    public long OneWayMicrosMax => Math.Max(FirstToSecond, Math.Max(FirstToThird, SecondToThird)) / 2;
-
     public long OneWayMicros(int from, int to)
     {
         if (Math.Max(from, to) >= PeerHostsMax || from % Count == to % Count)

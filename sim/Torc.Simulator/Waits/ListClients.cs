@@ -59,11 +59,11 @@ internal sealed class ListClients
         Read([.. _calls.SelectMany(static call => call.Lists).Distinct().Order(StringComparer.Ordinal)], 0);
         bool isClose = clockErrorMs <= ClockErrorMsMax;
         long delay = _settings.Network.DelayMinMicros + _settings.Network.DelayMeanMicros, disk = _settings.DiskMicrosMin + _settings.DiskMicrosMean;
-        long betweenSites = _settings.Network.Sites?.OneWayMicrosMax ?? 0;
         _trial = new ServingTrial(_context, isClose ? members : [members[_random.Below(members.Count)]], _random.Fork("trial"))
         {
             SpacingMicros = SpacingMicrosMin + DelaysToNode * delay + (isClose ? 2 * clockErrorMs * Instant.MicrosPerMs : 0),
-            SettlingMicros = SpacingMicrosMin + DelaysToWait * (delay + betweenSites + disk),
+            SettlingMicros = SpacingMicrosMin + DelaysToWait * (delay + disk),
+            SpansSites = _settings.Network.Sites is not null,
         };
         _trial.Start();
     }

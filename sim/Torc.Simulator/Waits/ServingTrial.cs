@@ -26,6 +26,7 @@ internal sealed class ServingTrial
     private readonly Caller _pusher;
     private readonly ListCall?[] _calls = new ListCall?[Waiters];
     private readonly string _list;
+    private readonly WaitQueueWatch _queue;
     private long _pushedMicros = long.MaxValue;
     private bool _isVoid;
 
@@ -38,6 +39,7 @@ internal sealed class ServingTrial
         _list = string.Create(CultureInfo.InvariantCulture, $"trial{random.Below(1000)}");
         _callers = [.. Enumerable.Range(0, Waiters).Select(index => new Caller(context, FirstClient + index, random.Fork($"{index}")))];
         _pusher = new Caller(context, FirstClient + Waiters, random.Fork("pusher"));
+        _queue = new WaitQueueWatch(context, _list, Waiters);
     }
 
     /// <summary>Between two clients: clocks of nodes differ by less, and by their clocks they say who came first.</summary>
@@ -45,6 +47,9 @@ internal sealed class ServingTrial
 
     /// <summary>Before the elements come.</summary>
     public required long SettlingMicros { get; init; }
+
+    /// <summary>The elements then come as soon as all clients are queued (<see cref="WaitQueueWatch"/>).</summary>
+    public required bool SpansSites { get; init; }
 
     /// <summary>All are served before the first wait is asked for again. Who is at that just when an element comes may be overtaken.</summary>
     private bool IsQuick => (Waiters - 1) * SpacingMicros + SettlingMicros < QuickMicrosMax;
@@ -64,9 +69,18 @@ internal sealed class ServingTrial
             string expected = Element(index);
             if (call.Outcome == OperationOutcome.Pending)
                 yield return new Violation(Invariant, $"{call}, although {expected} was there for {ServedMicrosMax / 1_000_000} s", _list);
-            else if (IsQuick && call.Taken?.Element != expected)
+            else if (IsQuick && !IsServedInTurn(index))
                 yield return new Violation(Invariant, $"{call}, which came as number {index} and was to get {expected}", _list);
         }
+    }
+
+    /// <summary>The client has an element of its own, and was not overtaken while it was in the queue.</summary>
+    private bool IsServedInTurn(int index)
+    {
+        string[] pushed = [.. Enumerable.Range(0, Waiters).Select(Element)];
+        int[] taken = Array.ConvertAll(_calls, call => Array.IndexOf(pushed, call?.Taken?.Element));
+        return taken[index] >= 0 && taken.Skip(index + 1).All(
+            later => later < 0 || later > taken[index] || (later < taken[index] && _queue.WasRenewed(index)));
     }
 
     private static string Element(int index) => string.Create(CultureInfo.InvariantCulture, $"e{index}");
@@ -94,6 +108,8 @@ internal sealed class ServingTrial
         });
         if (index + 1 < Waiters)
             _pusher.After(SpacingMicros, () => Wait(index + 1));
+        else if (SpansSites)
+            _queue.AwaitAll(Push);
         else
             _pusher.After(SettlingMicros, Push);
     }

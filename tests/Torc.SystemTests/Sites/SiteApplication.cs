@@ -17,10 +17,19 @@ internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySession
     internal void ShouldServeSessions(params Site[] sites) =>
         WaitForProgress(sites, static gains => gains.All(static gain => gain.Visits >= Steps));
 
-    /// <summary>Workers compete for jobs, so any of the sites may complete them.</summary>
-    internal void ShouldServeSessionsAndJobs(params Site[] sites) => WaitForProgress(sites, static gains =>
-        gains.All(static gain => gain is { Visits: >= Steps, Added: >= Steps })
-        && gains.Sum(static gain => gain.Completed) >= Steps);
+    /// <summary>
+    /// Workers compete for jobs, so any of the sites may complete them. From then until the next outage, a BUSY error
+    /// in these sites is a violation.
+    /// </summary>
+    internal void ShouldServeSessionsAndJobs(params Site[] sites)
+    {
+        WaitForProgress(sites, static gains =>
+            gains.All(static gain => gain is { Visits: >= Steps, Added: >= Steps })
+            && gains.Sum(static gain => gain.Completed) >= Steps);
+        foreach (Site site in sites)
+            Ask($"recovered {site.Name}").ShouldBe("ok");
+        cluster.BeforeOutage = () => Ask("disrupt").ShouldBe("ok");
+    }
 
     /// <summary>Ends the load, and waits until every replica has every acknowledged visit and job.</summary>
     internal void ShouldHaveLostNothing(ITestOutputHelper output)

@@ -44,6 +44,9 @@ internal sealed class SiteCluster : IDisposable
         _proxy = new ScriptClient(["dotnet", Checkout.Sub(Proxy)], routes);
     }
 
+    /// <summary>Runs before a site is killed or cut off.</summary>
+    internal Action? BeforeOutage { get; set; }
+
     internal Site[] Sites { get; }
 
     internal TorcNode[] Nodes => _cluster.Nodes;
@@ -87,12 +90,14 @@ internal sealed class SiteCluster : IDisposable
     internal void Kill(Site site)
     {
         Log($"killing {site.Name}");
+        BeforeOutage?.Invoke();
         Parallel.ForEach(site.Nodes, static node => node.Kill());
     }
 
     internal void CutOff(Site site)
     {
         Log($"cutting off {site.Name}");
+        BeforeOutage?.Invoke();
         _proxy.Ask($"cut {site.Name}", Patience);
     }
 

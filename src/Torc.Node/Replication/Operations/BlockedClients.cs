@@ -18,6 +18,8 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     private long _turnedMicros;
     private long _redirectsUntilMicros;
 
+    public IEnumerable<LockOperation> All => _byKey.Values.SelectMany(static waiting => waiting);
+
     public void Add(LockOperation operation)
     {
         if (!_byKey.TryGetValue(operation.GateKey, out List<LockOperation>? waiting))
@@ -42,7 +44,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     /// <summary>All are to be asked for again.</summary>
     public void EndSoon(long deadlineMicros)
     {
-        foreach (LockOperation operation in _byKey.Values.SelectMany(static waiting => waiting))
+        foreach (LockOperation operation in All)
             operation.DeadlineMicros = Math.Min(operation.DeadlineMicros, deadlineMicros);
     }
 
@@ -62,7 +64,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     {
         if (shard.Now.MonotonicMicros >= _redirectsUntilMicros)
             return;
-        foreach (LockOperation operation in _byKey.Values.SelectMany(static waiting => waiting))
+        foreach (LockOperation operation in All)
         {
             Request request = operation.Request;
             int coordinator = Router.Coordinator(

@@ -12,7 +12,8 @@ const SESSIONS = 7;
 const PAUSE_MS = 500;
 const STEPS_MAX = 2000;
 const QUEUE = "work";
-const OUTAGE = /UNAVAILABLE|TIMEOUT|LOADING|BUSY/;
+const OUTAGE = /UNAVAILABLE|TIMEOUT|LOADING/;
+const LOCKED = /BUSY (another transaction or script has locked the key|the transaction kept losing its locks)/;
 
 const [routing, ...addresses] = process.argv.slice(2);
 const progress = {};
@@ -21,6 +22,7 @@ const acknowledgedVisits = new Map(); // session key -> fields
 const acknowledgedJobs = [];
 const completions = new Map(); // job ID -> the site whose worker was told that it had completed the job
 const violations = [];
+const disrupted = new Set(); // the sites that have not served everything since the last kill or cut
 let isStopping = false;
 
 function connect(port) {
@@ -28,14 +30,18 @@ function connect(port) {
   return client.on("error", () => {});
 }
 
-/** Calls `step` with a new number each time. A step may fail only because of an outage. */
+/**
+ * Calls `step` with a new number each time. A step may fail only because of an outage, and with BUSY only because of
+ * the locks that a kill or a cut has left behind.
+ */
 async function repeat(site, step) {
   for (let number = 0; number < STEPS_MAX && !isStopping; number++) {
     try {
       await step(number);
     } catch (error) {
       progress[site].lastError = error.message;
-      if (!OUTAGE.test(error.message)) violations.push(`${site}: ${error.message}`);
+      const isExpected = OUTAGE.test(error.message) || (disrupted.has(site) && LOCKED.test(error.message));
+      if (!isExpected) violations.push(`${site}: ${error.message}`);
     }
     await sleep(PAUSE_MS);
   }
@@ -116,6 +122,16 @@ async function checkReplica(port) {
 const requests = {
   progress: async (site) => JSON.stringify(progress[site]),
   violations: async () => violations.join("; "),
+
+  async disrupt() {
+    for (const site of Object.keys(progress)) disrupted.add(site);
+    return "ok";
+  },
+
+  async recovered(site) {
+    disrupted.delete(site);
+    return "ok";
+  },
 
   /** Stops the visitors and the producers. The workers go on. */
   async stop() {

@@ -1,0 +1,55 @@
+using System.Text;
+using Torc.Node.Replication.Operations;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Cluster;
+
+namespace Torc.Simulator.Waits;
+
+/// <summary>
+/// Watches the clients of a <see cref="ServingTrial"/> at their list's coordinator. Between distant sites, a trial
+/// outlasts a wait, and a client is missing from the queue while its wait is being renewed.
+/// </summary>
+internal sealed class WaitQueueWatch(CallerContext context, string list, int clients)
+{
+    private const long PollMicros = 5_000, QueueingMicrosMax = 5_000_000;
+
+    private readonly byte[] _key = Encoding.ASCII.GetBytes(list);
+    private readonly HashSet<ulong> _expired = [];
+    private ulong[] _lockIds = []; // by the time at which their clients began to wait
+
+    /// <summary>Whether the wait of the client in this place expired before the client's turn came.</summary>
+    public bool WasRenewed(int place) => place < _lockIds.Length && _expired.Contains(_lockIds[place]);
+
+    /// <summary>Continues when all clients are in the queue. If they never are, none counts as renewed.</summary>
+    public void AwaitAll(Action next, long waitedMicros = 0)
+    {
+        LockOperation[] waits = [.. Waits().Select(static wait => wait.Operation)];
+        if (waits.Length == clients)
+        {
+            _lockIds = [.. waits.OrderBy(wait => waits.Count(other => other.CameBefore(wait)))
+                .Select(static wait => wait.LockId)];
+            NoteExpiries();
+        }
+        if (waits.Length == clients || waitedMicros >= QueueingMicrosMax)
+            next();
+        else
+            Poll(() => AwaitAll(next, waitedMicros + PollMicros));
+    }
+
+    private void NoteExpiries()
+    {
+        var waits = Waits().Where(wait => _lockIds.Contains(wait.Operation.LockId)).ToList();
+        _expired.UnionWith(from wait in waits where wait.LeftMicros <= PollMicros select wait.Operation.LockId);
+        if (waits.Count > 0)
+            Poll(NoteExpiries);
+    }
+
+    private void Poll(Action action) => context.Queue.After(PollMicros, ClusterContext.Label(0), action);
+
+    private IEnumerable<(LockOperation Operation, long LeftMicros)> Waits() =>
+        from host in context.Machines().Select(static machine => machine.Host).OfType<NodeHost>()
+        from shard in host.Node.Shards
+        from operation in shard.BlockedClients.All
+        where operation.Request.Key.SequenceEqual(_key)
+        select (operation, operation.DeadlineMicros - host.Now.MonotonicMicros);
+}
