@@ -46,9 +46,9 @@ public static class FailbackRules
 
     private static ReplicationFactor? WithReplicasOf(Failover failover, ReplicationFactor copies)
     {
-        int total = copies.Total + failover.Replicas;
+        // The operator may have raised a plain factor since the failover, to make up for the lost replicas.
         if (!copies.IsByDataCentre)
-            return total <= ReplicaSet.ReplicasMax ? ReplicationFactor.Spread(total) : null;
+            return copies.Total + Math.Clamp(failover.FormerTotal - copies.Total, 0, failover.Replicas);
         return failover.Replicas == 0
             ? copies
             : ReplicationFactor.Of([.. copies.ByDataCentre, new(failover.DataCentre, failover.Replicas)], out _);

@@ -144,20 +144,39 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             draft.Moves[partition] = shrinks ? new ReplicaMove(MoveStage.Pending, staying) : null;
             draft.PartitionEpochs[partition] = draft.Epoch;
         }
-        draft.Copies = ReplicationFactor.Of(map.Copies.ByDataCentre.Where(part => part.DataCentre != dataCentre), out _)
+        string[] sites = [.. OtherLostDataCentres(), dataCentre];
+        draft.Copies =
+            ReplicationFactor.Of(map.Copies.ByDataCentre.Where(part => !sites.Contains(part.DataCentre)), out _)
             ?? ReplicationFactor.Spread(Partitions.Max(partition => SurvivorsOf(partition).Length));
-        draft.Failovers = map.Failovers.Add(Record(draft.Copies));
+        ILookup<string, NodeInfo> lost =
+            Lost.ToLookup(node => sites.Contains(node.DataCentre) ? node.DataCentre : dataCentre);
+        foreach ((int index, string site) in sites.Index())
+        {
+            int evenShare = (map.Copies.Total - draft.Copies.Total + index) / sites.Length;
+            int dropped = map.Copies.IsByDataCentre ? map.Copies.In(site) : evenShare;
+            draft.Failovers = draft.Failovers.Add(Record(site, dropped, lost[site]));
+        }
         return draft.ToMap();
     }
 
+    /// <summary>Those that a forced failover gives up completely. Each gets a record, for its own failback.</summary>
+    private IEnumerable<string> OtherLostDataCentres() => Lost
+        .Where(node => node.DataCentre != dataCentre && node.State != NodeState.Gone)
+        .Select(static node => node.DataCentre)
+        .Except(Survivors.Select(static node => node.DataCentre));
+
     /// <summary>Takes over the record of an earlier attempt, which a survivor's failure has interrupted.</summary>
-    private Failover Record(ReplicationFactor remaining)
+    private Failover Record(string site, int dropped, IEnumerable<NodeInfo> lost)
     {
-        Failover? earlier = map.Failovers.Find(dataCentre);
-        int dropped = map.Copies.IsByDataCentre ? map.Copies.In(dataCentre) : map.Copies.Total - remaining.Total;
-        LostNode[] nodes = [.. Lost.Select(static node => new LostNode(node.Id, node.Birth, node.PeerAddress))];
+        Failover? earlier = map.Failovers.Find(site);
+        LostNode[] nodes = [.. lost.Select(static node => new LostNode(node.Id, node.Birth, node.PeerAddress))];
         ulong id = nodes.Aggregate(ClusterMapCodec.Digest(map), static (sum, node) => StableHash.Combine(sum, node.Id));
+        id = Survivors.Aggregate(id, static (sum, node) => StableHash.Combine(sum, node.Id));
         int replicas = Math.Clamp(dropped + (earlier?.Replicas ?? 0), 0, ReplicaSet.ReplicasMax);
-        return new Failover(Math.Max(id, 1), dataCentre, replicas, [.. nodes.Union(earlier?.Nodes ?? [])]);
+        IEnumerable<int> totals = map.Failovers.AwaitingFailback.Select(static failover => failover.FormerTotal);
+        return new Failover(Math.Max(id, 1), site, replicas, [.. nodes.Union(earlier?.Nodes ?? [])])
+        {
+            FormerTotal = totals.Append(map.Copies.Total).Max(),
+        };
     }
 }

@@ -4,11 +4,14 @@ namespace Torc.Core.Maps;
 public sealed record LostNode(ushort Id, ulong Birth, string PeerAddress);
 
 /// <summary>The record of one declaration that a data center is lost.</summary>
-/// <param name="Id">A hash of the lost nodes and of the map that the failover was planned on. Never 0.</param>
+/// <param name="Id">A hash of the lost nodes, the survivors and the map that it was planned on. Never 0.</param>
 /// <param name="DataCentre">The data center that was declared lost.</param>
 /// <param name="Replicas">The replicas of each key that a failback adds again.</param>
 /// <param name="Nodes">Empty once the data center is no longer expected back.</param>
 public sealed record Failover(ulong Id, string DataCentre, int Replicas, IReadOnlyList<LostNode> Nodes)
 {
+    /// <summary>The replicas of each key before any data center that awaits its failback was lost.</summary>
+    public int FormerTotal { get; init; }
+
     public bool AwaitsFailback => Nodes.Count > 0;
 }

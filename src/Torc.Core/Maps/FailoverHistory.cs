@@ -8,7 +8,7 @@ namespace Torc.Core.Maps;
 /// A data center that was wrongly declared lost may keep deciding maps, so epochs cannot order the maps of the two
 /// sides. Their histories can, which is why a record is never dropped.
 /// <code>
-///  failover:  id 8, data center, replicas 1, lost nodes 2
+///  failover:  id 8, data center, replicas 1, former total 1, lost nodes 2
 ///  lost node: id 2, birth 8, peer address
 /// </code>
 /// </remarks>
@@ -63,6 +63,7 @@ public sealed class FailoverHistory
             to.WriteUInt64(failover.Id);
             ClusterMapCodec.WriteText(to, failover.DataCentre);
             to.WriteByte((byte)failover.Replicas);
+            to.WriteByte((byte)failover.FormerTotal);
             to.WriteUInt16((ushort)failover.Nodes.Count);
             foreach (LostNode node in failover.Nodes)
             {
@@ -97,6 +98,7 @@ public sealed class FailoverHistory
         if (id == 0 || !ClusterMapCodec.TryReadText(ref from, out string? dataCentre))
             return null;
         int replicas = from.ReadByte();
+        int formerTotal = from.ReadByte();
         List<LostNode> nodes = [];
         for (int left = from.ReadUInt16(); left > 0; left--)
         {
@@ -106,6 +108,8 @@ public sealed class FailoverHistory
                 return null;
             nodes.Add(new LostNode(node, birth, address));
         }
-        return from.Failed || replicas > ReplicaSet.ReplicasMax ? null : new Failover(id, dataCentre, replicas, nodes);
+        return from.Failed || Math.Max(replicas, formerTotal) > ReplicaSet.ReplicasMax
+            ? null
+            : new Failover(id, dataCentre, replicas, nodes) { FormerTotal = formerTotal };
     }
 }

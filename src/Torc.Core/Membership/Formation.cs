@@ -59,6 +59,7 @@ public sealed class Formation
     private readonly NodeInfo _self;
     private readonly Greeting?[] _heard;
     private readonly ulong[] _identities;
+    private readonly MapConfirmation _confirmation;
 
     /// <param name="settings">As told to every first node.</param>
     /// <param name="self">This node; its id is the index of its address among the first nodes. With none of those it has no id, and waits to be listed in a map.</param>
@@ -69,6 +70,7 @@ public sealed class Formation
         _settings = settings;
         _settingsDigest = settings.Digest();
         _self = self;
+        _confirmation = new MapConfirmation(self);
         Map = map;
         int nodes = settings.FirstNodes.Count;
         _heard = new Greeting?[nodes];
@@ -105,6 +107,10 @@ public sealed class Formation
     /// <summary>Makes the map at once when this node is the only first node. Call at start.</summary>
     public FormationOutcome Begin() => TryMake();
 
+    /// <summary>Adopts a map whose wait for a <see cref="MapConfirmation"/> has ended.</summary>
+    public FormationOutcome Tick(Instant now) =>
+        Map is null && _confirmation.Tick(now) is { } map ? Adopt(map) : FormationOutcome.Waiting;
+
     /// <summary>
     /// A peer's greeting. The caller drops what still arrives over an older connection of that peer once a newer one
     /// has spoken: a greeting from before the peer lost its disk must not be heard after one from afterwards.
@@ -113,11 +119,12 @@ public sealed class Formation
     {
         if (Map is not null)
             return greeting.Map is not null && greeting.Map.ClusterId != Map.ClusterId ? FormationOutcome.ForeignCluster : FormationOutcome.Waiting;
-        if (greeting.Map is { } map)
+        if (_confirmation.Hear(greeting) is { } map)
             return Adopt(map);
-        if (greeting.OmitsMap && greeting.Sender.Id < _heard.Length)
+        bool hasMap = greeting.Map is not null || greeting.OmitsMap;
+        if (hasMap && greeting.Sender.Id < _heard.Length)
             _heard[greeting.Sender.Id] = null; // it has a map now, so its confirmation no longer counts
-        if (_self.Id == NodeInfo.NoId || greeting.OmitsMap)
+        if (_self.Id == NodeInfo.NoId || hasMap)
             return FormationOutcome.Waiting;
         if (greeting.SettingsDigest != _settingsDigest)
             return FormationOutcome.SettingsDiffer;

@@ -17,13 +17,13 @@ public sealed class FailoverPageTests
 
         west.Kill();
         Wait.UntilHolds(() => terminal.Run("torc failover --lost west --plan"));
-        terminal.Take("failures.md", "torc failover");
+        terminal.Run("torc failover --lost west --yes");
         terminal.Run("torc cli hset session user grace");
 
         Directory.Move(west.Directory, $"{west.Directory}.old");
         west.Start();
         Wait.UntilHolds(() => terminal.Run("torc failback west --plan"));
-        terminal.Take("failures.md", "torc failback", varies: @"(?<=about )[\d.]+ \w+");
+        terminal.Run("torc failback west --yes");
         terminal.Run($"redis-cli -p {west.Port} hget session user").ShouldContain("grace");
     }
 }

@@ -187,7 +187,9 @@ public static class ChangeDriver
         foreach (NodeInfo node in map.Nodes)
         {
             ulong birth = reports.BirthOf(node.Id);
-            if (birth != node.Birth && reports.IsAlive(node.Id))
+            // Until it has saved this map, it could still catch up from a data center that was declared lost.
+            bool knowsFailovers = map.Failovers.Id == 0 || reports.MapEpochOf(node.Id) == map.Epoch;
+            if (birth != node.Birth && reports.IsAlive(node.Id) && knowsFailovers)
                 return ChangeSteps.Readmit(map, node.Id, birth);
         }
         return null;

@@ -302,6 +302,7 @@ public sealed class ControlPlane
             Refresh(now, outbox);
             return;
         }
+        On(_formation.Tick(now), outbox);
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
             _heartbeats.AssessDisk(now, wasPaused, outbox);

@@ -36,6 +36,49 @@ public sealed class FailoverPlannerTests
         back.Failovers.AwaitingFailback.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData("3", 3, 3)]
+    [InlineData("4", 3, 4)]
+    [InlineData("2", 3, 3)]
+    [InlineData("6", 2, 5)]
+    public void A_failback_does_not_add_replicas_that_were_already_replaced(string before, int meanwhile, int after)
+    {
+        ClusterMap map = Finish(Plan(Map(before), "west", isForced: true).First!);
+        map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(meanwhile)));
+
+        FailBack(map).Copies.Total.ShouldBe(after);
+    }
+
+    [Theory]
+    [InlineData("east:2,west:2,third:1", "third west")]
+    [InlineData("east:2,west:2,third:1", "west third")]
+    [InlineData("3", "third west")]
+    [InlineData("5", "west third")]
+    public void Each_site_that_a_forced_failover_gives_up_can_fail_back(string copies, string order)
+    {
+        ClusterMap before = Map(copies, lastSite: "third");
+        ClusterMap map = Finish(Plan(before, "west", isForced: true, alsoDown: "third").First!);
+
+        foreach (string site in order.Split(' '))
+        {
+            NodeInfo[] nodes = site == "west" ? [Node(13), Node(14)] : [Node(15) with { DataCentre = site }];
+            map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.Failback(site, nodes)));
+        }
+
+        map.Copies.ShouldBe(before.Copies);
+        map.ReplicasPerPartition.ShouldBe(before.Copies.Total);
+        map.Failovers.AwaitingFailback.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Failovers_of_one_site_with_different_survivors_have_different_histories()
+    {
+        ClusterMap map = Map("east:2,west:2,third:1", lastSite: "third");
+
+        Plan(map, "west", isForced: true, alsoDown: "third").First!.Failovers.Id
+            .ShouldNotBe(Plan(map, "west", isForced: true, alsoDown: "east").First!.Failovers.Id);
+    }
+
     [Fact]
     public void Force_does_not_help_without_a_surviving_replica_or_below_the_cluster_level()
     {
@@ -73,9 +116,7 @@ public sealed class FailoverPlannerTests
 
         PlacementPlan resumed = ChangePlanner.Plan(ChangeSteps.Cancel(ChangeSteps.Complete(joining, [0])), again);
 
-        resumed.Refusal.ShouldBeNull();
-        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => resumed.First!.MoveOf(partition) is not null)];
-        ClusterMap after = ChangeSteps.Complete(ChangeSteps.Begin(resumed.First!, moving), moving);
+        ClusterMap after = MoveAll(resumed);
         Enumerable.Range(0, 16).Select(partition => after.ReplicasOf(partition).Length).Distinct()
             .ShouldBe([map.Copies.Total]);
         ChangePlanner.Plan(after, again).Refusal!.ShouldContain("not declared lost");
@@ -102,6 +143,7 @@ public sealed class FailoverPlannerTests
 
         decoded!.Failovers.Id.ShouldBe(map.Failovers.Id);
         decoded.Failovers.LostNodes.ShouldBe(map.Failovers.LostNodes);
+        decoded.Failovers.All[0].FormerTotal.ShouldBe(6);
         byte[] history = map.Failovers.Encode();
         for (int length = 0; length < history.Length; length++)
             FailoverHistory.TryDecode(history.AsSpan(0, length), out _).ShouldBeFalse();
@@ -148,22 +190,34 @@ public sealed class FailoverPlannerTests
     private static NodeInfo Node(int id) =>
         new((ushort)id, $"db{id}:7379", $"db{id}", 6379, 8379, id < 3 ? "east" : "west", "", 1, (ulong)id + 1);
 
-    private static ClusterMap Map(string copies = "east:3,west:3", byte level = ClusterLevel.Newest)
+    private static ClusterMap Map(
+        string copies = "east:3,west:3", byte level = ClusterLevel.Newest, string lastSite = "west")
     {
         ReplicationFactor.TryParse(copies, out ReplicationFactor? factor, out _).ShouldBeTrue();
         KeyspaceSettings database = new(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum);
-        return Planner.Create([.. Enumerable.Range(0, 6).Select(Node)], 16, factor!, [database], out _, level);
+        NodeInfo[] nodes = [.. Enumerable.Range(0, 5).Select(Node), Node(5) with { DataCentre = lastSite }];
+        return Planner.Create(nodes, 16, factor!, [database], out _, level);
     }
 
-    private static PlacementPlan Plan(ClusterMap map, string lost, bool isForced = false, ulong? reportedEpoch = null)
+    private static PlacementPlan Plan(
+        ClusterMap map, string lost, bool isForced = false, ulong? reportedEpoch = null, string? alsoDown = null)
     {
-        Dictionary<ushort, LiveMember> alive = map.Nodes.Where(node => node.DataCentre != lost)
+        Dictionary<ushort, LiveMember> alive = map.Nodes
+            .Where(node => node.DataCentre != lost && node.DataCentre != alsoDown)
             .ToDictionary(node => node.Id, node => new LiveMember(node.Birth, reportedEpoch ?? map.Epoch, _ => true));
         return new FailoverPlanner(map, lost, alive).Plan(isForced);
     }
 
     private static ClusterMap FailBack(ClusterMap map) =>
         ChangePlanner.Plan(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)])).First!;
+
+    private static ClusterMap MoveAll(PlacementPlan plan)
+    {
+        plan.Refusal.ShouldBeNull();
+        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => plan.First!.MoveOf(partition) is not null)];
+        ClusterMap map = ChangeSteps.Complete(ChangeSteps.Begin(plan.First!, moving), moving);
+        return map.IsChanging ? ChangeSteps.Finish(map) : map;
+    }
 
     private static ClusterMap Finish(ClusterMap map) =>
         ChangeSteps.Finish(ChangeSteps.Complete(map, [.. Enumerable.Range(0, 16).Where(map.IsPending)]));

@@ -80,6 +80,32 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
+    public void A_wiped_survivor_that_reaches_the_lost_site_first_waits_for_its_own()
+    {
+        SimulatedMachine wiped = WipeSurvivorNextToLostSite();
+        _sites.Cluster.Run(micros: 5_000_000);
+
+        _sites.Call(_sites.Lost[0], ["GET", "k"])![0].Text.ShouldStartWith("UNAVAILABLE");
+        _sites.Heal([wiped], _sites.Survivors);
+
+        _sites.Await("it is readmitted", () => _sites.Map.HasMember((ushort)wiped.Id, wiped.Birth));
+        _sites.Call(wiped, ["GET", "k"])![0].Text.ShouldBe("new");
+        AwaitFenced(_sites.Lost[0]);
+    }
+
+    [Fact]
+    public void A_wiped_survivor_that_has_joined_the_lost_site_is_fenced_with_it()
+    {
+        SimulatedMachine wiped = WipeSurvivorNextToLostSite();
+        _sites.Await("it stops waiting", () => wiped.Host?.Node.View.Map is not null);
+
+        _sites.Heal([wiped], _sites.Survivors);
+
+        AwaitFenced(wiped);
+        _sites.Call(_sites.Survivors[0], ["GET", "k"])![0].Text.ShouldBe("new");
+    }
+
+    [Fact]
     public void A_restarted_site_holds_its_clients_back_until_it_is_fenced_and_keeps_its_users()
     {
         Call("ACL SETUSER ada on >secret +ping").ShouldBeEmpty();
@@ -160,6 +186,24 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Lost.ForEach(machine => machine.Start());
         _sites.FailBack();
         _sites.Call(_sites.Lost[0], ["TORC.CONSISTENCY", "RESET"], ["HLEN", "h"])![1].Integer.ShouldBe(2);
+    }
+
+    /// <summary>The returned machine reaches only the lost site, which has not heard of the failover.</summary>
+    private SimulatedMachine WipeSurvivorNextToLostSite()
+    {
+        Call("SET k old").ShouldBeEmpty();
+        _sites.Cut(_sites.Lost, _sites.Survivors);
+        Kill([.. _sites.Lost]);
+        _sites.Lost.ForEach(machine => machine.Start());
+        FailOver("dc0");
+        Call("SET k new").ShouldBeEmpty();
+        SimulatedMachine wiped = _sites.Survivors[^1];
+        wiped.Wipe();
+        _sites.Cut([wiped], _sites.Survivors);
+        _sites.Cluster.Run(micros: 5_000_000); // its old connections end, along with the maps that wait in them
+        _sites.Heal([wiped], _sites.Lost);
+        wiped.Start();
+        return wiped;
     }
 
     /// <summary>Takes commands that are separated by semicolons, and returns the last one's error, if any.</summary>

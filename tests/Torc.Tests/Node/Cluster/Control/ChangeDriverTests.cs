@@ -34,6 +34,20 @@ public class ChangeDriverTests
     }
 
     [Fact]
+    public void After_a_failover_a_wiped_node_is_readmitted_only_when_it_has_the_map()
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(Four);
+        draft.Failovers = draft.Failovers.Add(new Failover(1, "west", 3, []));
+        ClusterMap map = draft.ToMap();
+        _world.Births[3] = 99;
+        Next(map).ShouldBeNull();
+
+        _world.Epoch = map.Epoch;
+
+        Next(map).ShouldNotBeNull().HasMember(3, 99).ShouldBeTrue();
+    }
+
+    [Fact]
     public void Voters_that_leave_do_not_decide_their_own_removal()
     {
         ClusterMap map = ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
