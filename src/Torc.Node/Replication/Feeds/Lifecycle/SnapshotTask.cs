@@ -37,7 +37,9 @@ internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
 
     protected override void OnWalked(int partitions)
     {
-        if (partitions < Shard.ClusterPartitionCount && Shard.Now.MonotonicMicros < _nextCheckpointMicros)
+        bool isDue = Shard.Now.MonotonicMicros >= _nextCheckpointMicros
+            && partitions > (Progress?.SnapshotPartitions ?? Feed.SnapshotPartitions);
+        if (partitions < Shard.ClusterPartitionCount && !isDue)
             return;
         _nextCheckpointMicros = Shard.Deadline(CheckpointIntervalMs);
         Progress = new FeedProgress(Feed.Id, Feed.State) { SnapshotPartitions = partitions };
