@@ -73,7 +73,7 @@ internal static class LifecycleCommands
     /// </summary>
     private static FeedDefinition? FindFeed(in WriteContext context, FeedState state)
     {
-        if (context.Map.Feeds.Find(NumberArgument.At(context.Arguments, 2)) is { } feed && feed.State == state)
+        if (context.Feeds.Find(NumberArgument.At(context.Arguments, 2)) is { } feed && feed.State == state)
             return feed;
         context.Reply.Error("TRYAGAIN the stream's coordinator has another cluster map"u8);
         return null;

@@ -217,7 +217,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         workspace.Declare(place, key);
         foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.At(place))
         {
-            if (MayWrite && feed.Covers(place, key))
+            if (MayWrite && feed.HasStreams && feed.Covers(place, key))
                 workspace.Declare(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, key));
         }
     }

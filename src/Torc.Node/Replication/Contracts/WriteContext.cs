@@ -6,7 +6,6 @@ using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
 using Torc.Core.Feeds;
-using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
@@ -62,9 +61,6 @@ public ref struct WriteContext
 
     /// <summary>The options of the node that runs the handler.</summary>
     public readonly NodeOptions Options => _shard.Options;
-
-    /// <summary>The coordinator's map. A handler that can run in a transaction must not use it.</summary>
-    internal readonly ClusterMap Map => _shard.View.Map!;
 
     internal readonly FeedTable Feeds => _shard.View.Map?.Feeds ?? FeedTable.None;
 

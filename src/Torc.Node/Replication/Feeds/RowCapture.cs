@@ -28,7 +28,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// <summary>The changes that are not in the outboxes yet. A row must not be committed with any.</summary>
     public List<CapturedChange> Pending { get; } = [];
 
-    /// <summary>Returns null if no feed covers the key.</summary>
+    /// <summary>Returns null if no feed covers the key. A feed that is still starting gets no entries.</summary>
     public static RowCapture? Of(FeedTable table, byte place, ReadOnlySpan<byte> key)
     {
         if (!table.Covers(place, key))
@@ -37,7 +37,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         FeedValues wanted = FeedValues.None;
         foreach (FeedDefinition feed in table.At(place))
         {
-            if (!feed.Covers(place, key))
+            if (!feed.HasStreams || !feed.Covers(place, key))
                 continue;
             covering = [.. covering, feed];
             wanted |= feed.Values;

@@ -132,8 +132,9 @@ public sealed class FeedLifecycleTests
     [Fact]
     public void A_drop_deletes_unrelayed_outboxes_although_its_driver_and_client_die()
     {
+        _admin.Run("SET __feed__:f:0 text").ShouldBe("+OK"); // nothing can be relayed into a string
         _cluster.ChangeFeeds(static map => FeedSteps.Add(map, new(0, "f", 0, 0, []) { State = FeedState.Active }));
-        _admin.Run(SetKeys(50)).ShouldBe("+OK"); // the feed has no stream, so nothing is relayed
+        _admin.Run(SetKeys(50)).ShouldBe("+OK");
         _cluster[1].SendTogether("TORC.FEED DROP f");
         _admin.Until(() => _admin.Feed!.State == FeedState.Dropping);
         _admin.OutboxesOn(1).ShouldBe(50);

@@ -8,7 +8,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 /// key's changes. That also makes it harmless to repeat the keys since the last checkpoint after a crash.
 /// </summary>
 internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
-    : KeyWalkTask(shard, feed, feed.Database, [.. Escape(feed.Prefix), (byte)'*'], "torc.feed.snapshot")
+    : KeyWalkTask(shard, feed, feed.Database, [.. Escape(feed.Prefix), (byte)'*'], CaptureCommands.Snapshot)
 {
     /// <summary>Each checkpoint is a new cluster map.</summary>
     private const int CheckpointIntervalMs = 10_000;
