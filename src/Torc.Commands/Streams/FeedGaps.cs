@@ -30,6 +30,10 @@ internal readonly struct FeedGaps
 
     private string Key => GroupAccess.Shown(_request.Key);
 
+    /// <summary>A request has the database's number in a transaction, and otherwise its place.</summary>
+    private bool IsInOtherDatabase =>
+        _feed is not null && _request.Keyspace != _feed.Database && _request.Keyspace != _feed.Place;
+
     public static FeedGaps Of(in ReadContext context) =>
         new(context.Feeds, context.Request, context.IsLive, context.Reply);
 
@@ -43,7 +47,8 @@ internal readonly struct FeedGaps
         $"ERR '{Key}' does not exist here; select database {_feed.Database}, and wait until the feed has started"));
 
     /// <summary>For a read of the entries after a position.</summary>
-    public bool RefusesAfter(StreamId position, in StreamView stream) => RefusesDropped()
+    public bool RefusesAfter(StreamId position, in StreamView stream) =>
+        (IsInOtherDatabase ? RefusesMissing() : RefusesDropped())
         || (HasGapAfter(position, stream) && Refuse(
             $"FEEDGAP '{Key}' no longer has all entries after {position}; resynchronize your copy of the keys, and "
             + $"continue after {FeedStream.StartOf(_feed!, stream)} or a later ID"));

@@ -54,7 +54,9 @@ internal static class GroupCommands
     }
 
     private static CommandSpec Make(string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary, bool grows, ArgumentCheck? check = null) =>
-        EntryCommands.Family.Change("xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows, check: check) with
+        EntryCommands.Family.Change(
+            "xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows,
+            check: check) with
         {
             Keys = new KeyPositions(KeyAt, KeyAt, 1),
             ChangesOnlyGroups = true,

@@ -1,4 +1,3 @@
-using Torc.Core.Feeds;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 

@@ -29,7 +29,7 @@ internal sealed class OutboxWriter(Transaction transaction)
     private readonly byte[] _id = NewId(transaction);
 
     public static ReadOnlySpan<byte> FullError =>
-        "BUSY too many changes of this key are waiting to enter a change feed, so nothing was changed; "u8
+        "BUSY too many changes are waiting to enter a change feed, so nothing was changed; "u8
         + "try again later, and check the feed with TORC.FEED INFO"u8;
 
     public OutboxOverflow Overflow { get; private set; }
@@ -45,6 +45,7 @@ internal sealed class OutboxWriter(Transaction transaction)
     /// <param name="request">The command that has just run on it, or a step of that command.</param>
     public void Append(TransactionRow row, Request request)
     {
+        TorcNode node = transaction.Context.Session.Node;
         using var entry = new ByteWriter();
         foreach (CapturedChange change in row.Capture!.Pending)
         {
@@ -52,6 +53,8 @@ internal sealed class OutboxWriter(Transaction transaction)
             {
                 if (change.SnapshotFeed != 0 && change.SnapshotFeed != feed.Id)
                     continue;
+                if (node.Shards[node.ShardOf(row.Partition)].FeedRelays.Outboxes.IsOverflowing(feed, row.Key))
+                    Overflow = OutboxOverflow.Full;
                 entry.Clear();
                 WriteHeader(entry, request, change);
                 WriteValues(entry, change, feed.Values);

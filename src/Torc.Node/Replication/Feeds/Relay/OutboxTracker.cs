@@ -6,6 +6,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Feeds;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -156,7 +157,7 @@ internal sealed class OutboxTracker(Shard shard)
         if (!isUnchanged || _repairs >= RepairsMax || !shard.IsInSync(outbox.Partition))
             return;
         _repairs++;
-        shard.Background.Run(FeedKeys.OutboxKeyspace, "llen", [outbox.Report.Key], _ => _repairs--);
+        shard.Background.Run(FeedKeys.OutboxKeyspace, InternalCommands.Head, [outbox.Report.Key], _ => _repairs--);
     }
 
     private void Report(Tracked outbox, bool isRepeat)

@@ -2,7 +2,7 @@ using Torc.Node.Replication.Commits;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-/// <summary>A reported outbox. It is in the queue, the batch or the fallback of its <see cref="StreamRelay"/>.</summary>
+/// <summary>A reported outbox in the queue, the batch or the fallback of its <see cref="StreamRelay"/>.</summary>
 internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
 {
     public ClaimedKey Id => id;

@@ -205,7 +205,7 @@ internal sealed class RelayBatch(Shard shard, StreamRelay relay)
     private void Succeed()
     {
         _outboxes!.ForEach(outbox => relay.OnDone(outbox, outbox.Emptied));
-        End(hasFailed: _outboxes.Count == 0);
+        End(hasFailed: false);
     }
 
     private void Fail()

@@ -25,7 +25,8 @@ internal sealed class RelayFallback(Shard shard, StreamRelay relay)
             return false;
         _reads++;
         Version reported = outbox.Report.Version;
-        shard.Background.Run(FeedKeys.OutboxKeyspace, "llen", [outbox.Key], reply => OnRead(outbox, reported, reply));
+        shard.Background.Run(
+            FeedKeys.OutboxKeyspace, InternalCommands.Head, [outbox.Key], reply => OnRead(outbox, reported, reply));
         return true;
     }
 
@@ -34,7 +35,7 @@ internal sealed class RelayFallback(Shard shard, StreamRelay relay)
         _reads--;
         if (ReplyReader.IsError(reply))
             relay.Forget(outbox);
-        else if (ReplyReader.IntegerOf(reply) == 0)
+        else if (ReplyReader.IsNull(reply))
             relay.OnDone(outbox, emptied: reported);
         else
             _readable.Enqueue(outbox);

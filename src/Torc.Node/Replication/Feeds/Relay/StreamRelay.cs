@@ -31,7 +31,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
     private long _resumeMicros, _trimMicros = shard.Deadline(TrimIntervalMsMin);
     private ulong _endedTurn;
     private int _failedBatches;
-    private bool _hasBacklog, _hasAlarm, _isTrimming, _isStopped;
+    private bool _hasBacklog, _skipsPause, _hasAlarm, _isTrimming, _isStopped;
 
     public FeedDefinition Feed => feed;
 
@@ -134,7 +134,11 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
     public bool Forget(PendingOutbox outbox) => _pending.Remove(outbox.Id.GateKey);
 
     /// <summary>A batch has appended to the stream.</summary>
-    public void OnAppended() => _trimMicros = shard.Deadline(TrimIntervalMs);
+    public void OnAppended()
+    {
+        _trimMicros = shard.Deadline(TrimIntervalMs);
+        _skipsPause = _hasBacklog;
+    }
 
     public void OnBatchEnded(bool hasFailed)
     {
@@ -142,7 +146,8 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
         _hasAlarm = false;
         _endedTurn = shard.Turn;
         _failedBatches = hasFailed ? Math.Min(_failedBatches + 1, PauseShiftMax) : 0;
-        _resumeMicros = shard.Deadline(_hasBacklog && !hasFailed ? 0 : PauseMs << _failedBatches);
+        _resumeMicros = shard.Deadline(_skipsPause ? 0 : PauseMs << _failedBatches);
+        _skipsPause = false;
     }
 
     private static ClaimedKey IdOf(Shard shard, byte place, byte[] key) =>
