@@ -13,7 +13,7 @@ from comparison import (
     backups, builds, caches, calibration, colds, contenders, contests, elements, giants, imports, joins, larges, loops,
     machine, nodes, overload, report, scenarios, searches, sites, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
-from comparison.deployed import scenario as deployed
+from comparison.deployed import feeds, scenario as deployed
 from comparison.paged import catalog as paged_catalog, scenario as paged
 from comparison.processes import Trouble
 
@@ -26,6 +26,8 @@ ports of their own, and are ended by their ids.
 scenarios:
   deployed    three and six nodes, 1 ms apart, with default durability, against Redis 8.8 behind the same delay
   sites       latency with 60 ms between data centers; --load accepts 2+2+1, 1+1+1, active-active and failover
+  feed        a deployed cluster with a change feed against one without, which runs the build of --against if given;
+              --load accepts get, set and hset, and --configuration defaults to 3x1 and 3x4
   memory      one node against redis-server without persistence: SET and GET, redis-benchmark, -P 1, 16, 64
   everysec    the same, on disk within a second
   always      the same, on disk before the reply
@@ -62,6 +64,7 @@ scenarios:
 EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
   bench/compare deployed --load set bullmq --configuration 3x4
+  bench/compare feed --against HEAD~1 --load set --configuration 3x1
   bench/compare memory everysec --json figures.json
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
   bench/compare applications --load incr lpush --setting shards=4
@@ -77,16 +80,19 @@ EXAMPLES = """examples:
 SCENARIOS_OF_OPTION = {
     "pipeline": list(scenarios.SCENARIOS),
     "entry_nodes": [scenarios.APPLICATIONS],
-    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES],
+    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED],
     **dict.fromkeys(("maxmemory_mb", "data_mb", "scale", "restart", "no_peer", "kvrocks"), [scenarios.PAGED]),
-    **dict.fromkeys(("configuration", "round_trip_ms", "tags", "resume"), [scenarios.DEPLOYED]),
-    "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED],
+    **dict.fromkeys(("configuration", "round_trip_ms"), [scenarios.DEPLOYED, scenarios.FEED]),
+    **dict.fromkeys(("tags", "resume"), [scenarios.DEPLOYED]),
+    "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.FEED],
     "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED],
-    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED],
+    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED,
+                scenarios.FEED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
 LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS,
-                     scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS}
-WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES)
+                     scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS, scenarios.FEED: feeds.LOADS}
+WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED)
+WITH_OTHER_BUILD = (*builds.SETUPS, scenarios.FEED)
 ROUNDS = 5
 
 
@@ -98,7 +104,7 @@ def parse(arguments):
                         help="torc.dll, its directory, a built checkout or an executable; default: this tree's Release build")
     parser.add_argument("--against", metavar="BUILD",
                         help="compare with another build of Torc in place of other servers: its torc.dll, executable or tree, or a commit "
-                             f"(scenarios: {', '.join(builds.SETUPS)})")
+                             f"(scenarios: {', '.join(WITH_OTHER_BUILD)})")
     parser.add_argument("--rounds", type=int, help=f"measurements of each load on each side (default {ROUNDS})")
     parser.add_argument("--seconds", type=float, default=3, help="about how long one measurement takes (default 3)")
     parser.add_argument("--pipeline", type=int, nargs="+", metavar="N",
@@ -127,9 +133,9 @@ def parse(arguments):
     unknown = [name for name in options.scenarios if name not in scenarios.NAMES]
     if unknown:
         parser.error(f"no scenario {', '.join(unknown)}; there are: {', '.join(scenarios.NAMES)}")
-    unfit = [name for name in options.scenarios if options.against and name not in builds.SETUPS]
+    unfit = [name for name in options.scenarios if options.against and name not in WITH_OTHER_BUILD]
     if unfit:
-        parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(builds.SETUPS)}")
+        parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(WITH_OTHER_BUILD)}")
     if options.against and options.pipeline:
         parser.error("--against does not go with --pipeline")
     for name, fitting in SCENARIOS_OF_OPTION.items():
@@ -151,23 +157,27 @@ def parse(arguments):
     return options
 
 
+def initial_facts(options: argparse.Namespace) -> dict[str, Any]:
+    return {
+        "machine": machine.description(options.directory), "options": vars(options),
+        "versions": contenders.versions(options.torc, options.redis_server),
+        "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
+
+
 def run(options):
     contenders.check_built(options.torc, "src/Torc.Server")
     tempfile.tempdir = options.directory
     settings = contests.Settings(
         torc=options.torc, rounds=options.rounds, seconds=options.seconds, wait_s=options.quiet_wait,
         deadline=time.monotonic() + options.minutes * 60, base_port=options.base_port)
-    facts = {
-        "machine": machine.description(options.directory), "options": vars(options),
-        "versions": contenders.versions(options.torc, options.redis_server),
-        "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
+    facts = initial_facts(options)
     quiet = options.json == "-"
     if not quiet:
         report.print_header(facts, has_own_loads=" ".join(options.scenarios) in WITH_OWN_LOADS)
-    if options.against:
-        hold_builds(options, settings, facts, quiet)
-        return facts
-    for name in options.scenarios or scenarios.NAMES:
+    for name in options.scenarios or (builds.SETUPS if options.against else scenarios.NAMES):
+        if options.against and name in builds.SETUPS:
+            hold_builds(name, options, settings, facts, quiet)
+            continue
         if skip_for_missing(name, scenarios.programs(name), facts):
             continue
         if name == scenarios.SIZE:
@@ -188,6 +198,8 @@ def run(options):
             hold_figures(name, lambda: startups.measure(settings), startups.print_figures, facts, quiet)
         elif name == scenarios.SITES:
             hold_figures(name, lambda: sites.measure(settings, options.load), sites.print_figures, facts, quiet)
+        elif name == scenarios.FEED:
+            hold_figures(name, lambda: feeds.measure(options, settings), feeds.print_figures, facts, quiet)
         elif name == scenarios.NODES:
             hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
         elif name == scenarios.CALIBRATION:
@@ -280,14 +292,12 @@ def hold_figures(name: str, measure: Callable[[], Any], print_figures: Callable[
         print_figures(facts[name])
 
 
-def hold_builds(options, settings, facts, quiet):
-    other = builds.find_build(options.against)
-    for name in options.scenarios or builds.SETUPS:
-        differences = builds.hold(name, other, settings, options.large)
-        facts["builds"][name] = [vars(each) for each in differences]
-        if not quiet:
-            builds.print_differences(name, differences)
-            sys.stdout.flush()
+def hold_builds(name, options, settings, facts, quiet):
+    differences = builds.hold(name, builds.find_build(options.against), settings, options.large)
+    facts["builds"][name] = [vars(each) for each in differences]
+    if not quiet:
+        builds.print_differences(name, differences)
+        sys.stdout.flush()
 
 
 def with_pipelines(chosen: list[contests.Contest], depths: list[int] | None) -> list[contests.Contest]:

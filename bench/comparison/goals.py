@@ -41,6 +41,9 @@ GOALS = {
         "lpush 3x4": [Goal("rate", 0.25, 0.4)],
         **{f"{load} 3x4": [Goal("rate", 0.33, 0.5)] for load in ("limiter", "limiter-one-key")},
         **{f"{load} 3x4": [Goal("rate", 0.4, 0.7)] for load in ("set", "incr")}},
+    "feed": {
+        "uncovered": [Goal("rate", 0.97, 1)], "covered": [Goal("rate", 0.3, 0.7)],
+        "half rate": [Goal("p99_ms", 250, 20)]},  # in milliseconds, not a ratio
     "memory": one_node_goals({
         "SET -P 1": (0.95, 1.05), "GET -P 1": (0.95, 1.05), "SET -P 16": (2.2, 3), "GET -P 16": (2.2, 3),
         "SET -P 64": (2.8, 4.5), "GET -P 64": (2.8, 4.5)}),

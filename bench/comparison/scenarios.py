@@ -176,7 +176,7 @@ SCENARIOS = {
     "registers": registers,
     "memcached": memcached,
 }
-PROGRAMS = {"sites": [], "taming": ["redis-benchmark"],
+PROGRAMS = {"sites": [], "feed": [], "taming": ["redis-benchmark"],
             "search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
             "loops": [], "deployed": [], "paged": [], "overload": [],
@@ -198,12 +198,13 @@ LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
 SITES = "sites"
+FEED = "feed"
 IMPORT = "import"
 PAGED = "paged"
 OVERLOAD = "overload"
 CALIBRATION = "calibration"
 NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
-         CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES)
+         CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES, FEED)
 
 
 def programs(name):

@@ -15,9 +15,11 @@ import select
 import socket
 import subprocess
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from dataclasses import dataclass
+from typing import Protocol
 
 from comparison import loads
 from comparison.applications.catalog import NUMBER, BullMq, Commands, Load
@@ -49,6 +51,11 @@ Client = Callable[[float], Run]
 """Applies a load for a number of seconds."""
 
 
+class PacedClient(Protocol):
+    def __call__(self, seconds: float, rate: float = 0) -> Run:
+        """Applies a load of at most `rate` pipelines per second. 0 means no limit."""
+
+
 @dataclass
 class Connection:
     link: socket.socket
@@ -58,11 +65,13 @@ class Connection:
 
 
 def open_client(load: Load, ports: list[int], is_redis: bool) -> AbstractContextManager[Client]:
-    return bullmq_client(ports) if isinstance(load, BullMq) else command_client(load, ports, is_redis)
+    if isinstance(load, BullMq):
+        return bullmq_client(ports)
+    return command_client(load, ports, is_redis)
 
 
 @contextmanager
-def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator[Client]:
+def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator[PacedClient]:
     if load.script:
         for port in ports:
             execute(port, ["SCRIPT", "LOAD", load.script])
@@ -78,7 +87,7 @@ def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator
         links = [stack.enter_context(connect(ports[number % len(ports)])) for number in range(load.clients)]
         for link in links:
             link.settimeout(None)  # A timeout costs a poll before each call, and epoll already bounds the wait.
-        yield lambda seconds: exchange(load, requests, links, seconds)
+        yield functools.partial(exchange, load, requests, links)
     if load.after:
         execute(ports[0], *map(str.split, load.after))
 
@@ -117,8 +126,9 @@ def prepared_pipelines(template: bytes, numbers: int) -> list[bytes]:
     return [template % tuple(order[first:first + draws]) for first in range(0, numbers, draws)]
 
 
-def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socket], seconds: float) -> Run:
-    """Each connection sends its next pipeline as soon as it has all replies to the previous pipeline."""
+def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socket], seconds: float,
+             rate: float = 0) -> Run:
+    """Each connection sends its next pipeline once it has all replies to the previous one, and `rate` allows it."""
     expected = load.reply.encode() * load.pipeline
     pattern = re.compile(load.pattern.encode()) if load.pattern else None
     follow_up = command(*load.follow_up.encode().split()) if load.follow_up else b""
@@ -133,16 +143,22 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
 
     run = Run()
     latencies = []
+    waiting: deque[Connection] = deque()
+    schedule = waiting.append if rate else send
+    paced = 0
     active = {link.fileno(): Connection(link) for link in links}
     processor_before = time.process_time()
     began = time.perf_counter()
     with select.epoll() as poller:
         for descriptor, connection in active.items():
             poller.register(descriptor, select.EPOLLIN)
-            send(connection)
+            schedule(connection)
         while active:
-            ready = poller.poll(TIMEOUT_S)
-            if not ready:
+            while waiting and paced <= (time.perf_counter() - began) * rate:
+                send(waiting.popleft())
+                paced += 1
+            ready = poller.poll(1 / rate if waiting else TIMEOUT_S)
+            if not ready and not waiting:
                 raise Trouble(f"{len(active)} connections received no reply for {TIMEOUT_S} s")
             for descriptor, _ in ready:
                 connection = active[descriptor]
@@ -160,7 +176,7 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
                 if not is_expected:
                     count_errors(load, connection.received, run)
                 if now - began < seconds:
-                    send(connection)
+                    schedule(connection)
                 else:
                     poller.unregister(descriptor)
                     del active[descriptor]

@@ -9,4 +9,5 @@
     results      the samples, and the ratios between them
     tables       the Markdown for the README and the benchmark page
     scenario     the options, and the order of the steps
+    feeds        the `feed` scenario, which runs on the same clusters; `feed_consumer` reads its feed
 """
