@@ -11,8 +11,8 @@ namespace Torc.Commands.Memcached;
 /// <summary>
 /// The commands into which <see cref="MemcachedSession"/> translates memcached requests. An item is a string with
 /// <see cref="ItemAttributes"/>, and a string without them is an item with flags 0. The replies are
-/// <see cref="ItemReply"/>. These commands cannot run in transactions, whose writes have no version yet from which to
-/// derive a CAS value.
+/// <see cref="ItemReply"/>. These commands cannot run in MULTI or scripts, whose earlier writes have no version yet
+/// from which to derive a CAS value.
 /// </summary>
 internal static class ItemCommands
 {

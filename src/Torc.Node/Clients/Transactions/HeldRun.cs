@@ -164,7 +164,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         if (_rows.Count > Transaction.KeysMax)
         {
-            FailIfValid([.. "ERR a transaction or script can use at most 100000 keys; split it into batches"u8]);
+            string note = _rows.CountKeys() < _rows.Count ? ", and a key counts again for each change feed" : "";
+            FailIfValid(Encoding.ASCII.GetBytes(
+                $"ERR a transaction or script can use at most 100000 keys{note}; split it into batches"));
             return;
         }
         // A script that has flushed must keep its holds and finish, because it could not run again in the same way.

@@ -63,7 +63,7 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
     {
         unit.Context.Reply.Clear();
         // The roll-ups of TS.MADD can exceed the limit although the keys in its arguments do not.
-        if (unit.Rows.Count > Transaction.KeysMax && unit.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
+        if (unit.Rows.CountKeys() > Transaction.KeysMax && unit.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
         {
             _keyByKey = new DatabaseWideCommand(unit.Context, unit.Context.Call, transaction: null);
             return;

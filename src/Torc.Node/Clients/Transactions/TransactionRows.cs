@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
@@ -19,6 +20,9 @@ internal sealed class TransactionRows(PlanContext context)
     private bool _isSorted = true;
 
     public int Count => _all.Count;
+
+    /// <summary>The number of rows without the outboxes of change feeds.</summary>
+    public int CountKeys() => _all.Count(static entry => entry.Row.Place != FeedKeys.OutboxKeyspace);
 
     public TransactionRow this[int index] => _all[index].Row;
 

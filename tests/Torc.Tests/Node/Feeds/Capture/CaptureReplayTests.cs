@@ -137,7 +137,7 @@ public sealed class CaptureReplayTests
     /// <summary>The next commands find the expired data before the sweep does.</summary>
     private void LetExpire(SeededRandom random)
     {
-        long deadlineMs = _client.Cluster.WallMs + 5_000;
+        long deadlineMs = _client.Cluster.WallMs + 2_000;
         string[] commands =
         [
             $"COPY {"hszlxta"[random.Below(7)]} e REPLACE", $"PEXPIREAT e {deadlineMs}",
@@ -146,6 +146,7 @@ public sealed class CaptureReplayTests
         RunOnBoth(commands, Form.Alone);
         _client.Cluster.WallMs = deadlineMs;
         RunOnBoth(["LPUSH e v", $"HSET h3 f{random.Below(2)} w"], (Form)random.Below(4));
+        _client.Cluster.Elapse(1_000); // lets the nodes see that all clocks have jumped
     }
 
     private void ShouldReplay(string context)

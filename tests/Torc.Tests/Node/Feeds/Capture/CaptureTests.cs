@@ -165,6 +165,16 @@ public sealed class CaptureTests
         client.Read().Count.ShouldBe(2_700);
     }
 
+    [Fact]
+    public void An_MSET_that_exceeds_the_key_limit_with_its_outboxes_fails_instead_of_losing_atomicity()
+    {
+        FeedClient client = Start();
+        client.Run("TORC.CONSISTENCY WRITE ALL");
+        client.Run("MSET" + string.Concat(Enumerable.Range(0, 50_001).Select(static index => $" k{index} v")))
+            .ShouldContain("a key counts again for each change feed");
+        client.Run("GET k0").ShouldBe("nil");
+    }
+
     [Theory]
     [InlineData("INCR")]
     [InlineData("SET")]
