@@ -33,6 +33,7 @@ tests:
       - {series: 'torc_load_share{job="torc", instance="a", resource="processor"}', values: 0.6x60}
       - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 0x30 1 0x30}
       - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 1x60}
+      - {series: 'torc_feed_lag_seconds{job="torc", instance="a", feed="f", group="g"}', values: 2x60}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
 
@@ -66,6 +67,7 @@ tests:
       - {series: 'torc_load_share{job="torc", instance="a", resource="processor"}', values: 0.95x60}
       - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 1x60}
       - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 0x30 1x30}
+      - {series: 'torc_feed_lag_seconds{job="torc", instance="a", feed="f", group="g"}', values: 0+60x60}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -89,6 +91,7 @@ tests:
           - {labels: '{alertname="TorcNodesBusy"}', value: 1}
           - {labels: '{alertname="TorcBackupTrouble"}', value: 1}
           - {labels: '{alertname="TorcArchiveGap"}', value: 1}
+          - {labels: '{alertname="TorcFeedConsumerBehind"}', value: 1}
 
   - name: all nodes of one cluster are down
     interval: 1m

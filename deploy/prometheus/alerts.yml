@@ -193,3 +193,11 @@ groups:
         annotations:
           summary: "The archive of {{ $labels.job }} has a gap, so some points in time cannot be restored"
           description: Fix the cause that torc backup status reports, then take a backup.
+
+      - alert: TorcFeedConsumerBehind
+        expr: max by (job, feed, group) (torc_feed_lag_seconds) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of feed {{ $labels.feed }} is {{ $value | humanizeDuration }} behind"
+          description: Check its consumers before retention removes unread entries. See torc feed list.

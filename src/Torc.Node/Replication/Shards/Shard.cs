@@ -179,6 +179,7 @@ public sealed class Shard
         Diverted = new DivertedWrites(this);
         _flushSweep = new FlushSweep(this);
         _movedPartitions = new MovedPartitionCleanup(this);
+        FeedMonitor = new FeedMonitor(this);
         FeedLifecycle = new FeedLifecycle(this, _repair.CatchUp);
         ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
         Hints.Load(disk, node.PartitionCount);
@@ -391,6 +392,8 @@ public sealed class Shard
     internal Relays Relays { get; }
 
     internal FeedLifecycle FeedLifecycle { get; }
+
+    public FeedMonitor FeedMonitor { get; }
 
     internal ShardRelays FeedRelays { get; }
 
@@ -620,6 +623,7 @@ public sealed class Shard
         HintReplay.Run();
         Relays.Run();
         FeedRelays.OnTick();
+        FeedMonitor.OnTick();
         if (!RemoteWrites.IsEmpty)
             RemoteWrites.Run(View, Hints.WaitingBytes, Now.MonotonicMicros);
     }

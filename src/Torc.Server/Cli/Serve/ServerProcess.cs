@@ -163,6 +163,7 @@ internal static class ServerProcess
         }
         foreach (string warning in report.Exposure.Warnings())
             log.Unsafe(warning);
+        host.Parts.Node.Shards[0].FeedMonitor.IsEnabled = true;
         host.Start();
         backups?.Start();
         report.Attach(host, monitor, backups);

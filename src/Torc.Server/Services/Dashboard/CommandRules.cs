@@ -40,7 +40,7 @@ internal static partial class CommandRules
         + "slowlog|reset commandlog|reset acl|setuser acl|deluser acl|load cluster|forget cluster|reset "
         + "torc.backup|remove torc.backup|keep torc.cluster|join torc.cluster|leave torc.cluster|remove "
         + "torc.cluster|replace torc.cluster|weight torc.cluster|copies torc.cluster|keyspace torc.cluster|cancel "
-        + "torc.cluster|failover torc.cluster|failback "
+        + "torc.cluster|failover torc.cluster|failback torc.feed|drop "
         + "torc.cluster|rebalance torc.cluster|recover-voters expireat pexpireat hexpireat hpexpireat");
 
     internal static CommandReview Review(CommandTable commands, byte[][] words)

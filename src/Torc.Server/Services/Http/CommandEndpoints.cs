@@ -37,6 +37,8 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         ["torc.cluster|cancel"] = false,
         ["torc.cluster|request"] = false,
         ["torc.autoscale|status"] = false,
+        ["torc.feed|list"] = false,
+        ["torc.feed|info"] = false,
         ["torc.hotkeys"] = false,
         ["torc.repair|start"] = true,
         ["slowlog|get"] = true,

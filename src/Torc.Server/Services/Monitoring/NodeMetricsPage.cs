@@ -34,6 +34,7 @@ internal static class NodeMetricsPage
         WriteIndexes(to, host.Parts.Node.Indexes);
         ScalingHost.WriteMetrics(to, host.Parts.Node);
         HotKeyMetrics.Write(to, host.Parts.Node.HotKeys);
+        FeedMetrics.Write(to, [.. host.Parts.Node.Shards[0].FeedMonitor.Reports]);
         LimitMetrics.Write(to, host.Parts.Node);
         to.Family("torc_events_total", MetricType.Counter,
             "Events in the node, by kind, such as repairs, timeouts, expirations and speculative reads.");

@@ -1,4 +1,4 @@
-// The key browser, the console, and the lists of indexes and clients, in an empty cluster of three nodes:
+// The key browser, the console, and the lists of indexes, feeds and clients, in an empty cluster of three nodes:
 //
 //     node dashboard_data.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-NODE-1 WIDTH light|dark
 //
@@ -540,10 +540,21 @@ async function restrictedUser() {
   assert.equal(await redis.get("user:1"), "grace");
 }
 
+async function seeAFeedAndItsLag() {
+  await go("Feeds");
+  await see(page, "No feeds");
+  await redis.call("TORC.FEED", "CREATE", "orders", "PREFIX", "fed:", "STREAMS", 2, "VALUES", "new");
+  await Promise.all(range(2, (stream) => redis.xgroup("CREATE", `__feed__:orders:${stream}`, MARKUP, 0)));
+  await Promise.all(range(25, (place) => redis.set(`fed:${place}`, "value")));
+  await see(page.locator('td[data-name="Entries"]'), /^25$/);
+  await see(page.locator('td[data-name="Unread"]'), /^25$/);
+  await inspect("feeds");
+}
+
 const STEPS = [
   newcomerSeesTheKey, createEveryType, editEveryType, changesOfOthersAreKept, changeWholeKeys, bytesAndMarkupSurvive,
   largeThingsArePaged, useTheConsole, pasteSeveralLines, searchAndQuery, killAClient, seeAnHourOfMemory,
-  restrictedUser,
+  seeAFeedAndItsLag, restrictedUser,
 ];
 
 async function main() {

@@ -8,6 +8,7 @@ import * as changes from "./changes.mjs";
 import * as clients from "./clients.mjs";
 import * as consolePage from "./console.mjs";
 import { fill, h, show } from "./dom.mjs";
+import * as feeds from "./feeds.mjs";
 import { moment, plural } from "./format.mjs";
 import * as hot from "./hot.mjs";
 import * as indexes from "./indexes.mjs";
@@ -23,9 +24,9 @@ import { may, refreshCluster, refreshVisitor, setChartRange, state, STEP_MS } fr
 
 const PAGES = new Map([
   ["overview", ["Overview", overview]], ["keys", ["Keys", keys]], ["console", ["Console", consolePage]],
-  ["indexes", ["Indexes", indexes]], ["clients", ["Clients", clients]], ["nodes", ["Nodes", nodes]],
-  ["placement", ["Placement", placement]], ["hot", ["Hot keys", hot]], ["slow", ["Slow", slow]],
-  ["changes", ["Changes", changes]],
+  ["indexes", ["Indexes", indexes]], ["feeds", ["Feeds", feeds]], ["clients", ["Clients", clients]],
+  ["nodes", ["Nodes", nodes]], ["placement", ["Placement", placement]], ["hot", ["Hot keys", hot]],
+  ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
 ]);
 
 /** A tab that nobody looks at keeps only its title fresh. */

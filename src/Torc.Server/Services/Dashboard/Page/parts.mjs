@@ -12,6 +12,7 @@ const ICONS = {
   keys: "M11 13l9-9M17 7l3 3M7.5 12a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9",
   console: "M4 6l6 6-6 6M13 18h7",
   indexes: "M16 16l5 5M10.5 3a7.5 7.5 0 1 0 0 15 7.5 7.5 0 0 0 0-15",
+  feeds: "M5 11a8 8 0 0 1 8 8M5 4a15 15 0 0 1 15 15M5.5 18.5v.01",
   clients: "M4 21a8 7 0 0 1 16 0M12 3a4 4 0 1 0 0 8 4 4 0 0 0 0-8",
   nodes: "M3 4h18v7H3zM3 14h18v7H3zM7 7.5v.01M7 17.5v.01",
   placement: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",

@@ -1,0 +1,41 @@
+using Torc.Node.Replication.Feeds;
+using Torc.Server.Platform.Metrics;
+
+namespace Torc.Server.Services.Monitoring;
+
+/// <summary>The size of change feeds, and the lag of their consumer groups.</summary>
+internal static class FeedMetrics
+{
+    /// <summary>Clients choose the groups, so only those of a feed that are furthest behind get a series.</summary>
+    private const int GroupsMax = 100;
+
+    internal static void Write(PrometheusWriter to, FeedReport[] feeds)
+    {
+        ByFeed("torc_feed_entries", "Entries that a change feed retains.", static feed => feed.Entries);
+        ByFeed("torc_feed_bytes", "Size of the entries that a change feed retains.", static feed => feed.Bytes);
+        ByFeed("torc_feed_limit_bytes", "Size above which a change feed removes its oldest entries.",
+            static feed => feed.MaxBytes);
+        ByGroup("torc_feed_lag_entries", "Entries that a consumer group has not read.", static group => group.Lag);
+        ByGroup("torc_feed_lag_seconds", "Age of the oldest entry that a consumer group has not read.",
+            static group => group.LagMs / 1e3);
+        ByGroup("torc_feed_pending_entries", "Entries that a consumer group has read but not acknowledged.",
+            static group => group.Pending);
+
+        void ByFeed(string name, string help, Func<FeedReport, double> figure)
+        {
+            to.Family(name, MetricType.Gauge, help);
+            foreach (FeedReport feed in feeds)
+                to.Sample(figure(feed), ("feed", feed.Name));
+        }
+
+        void ByGroup(string name, string help, Func<FeedGroupReport, double> figure)
+        {
+            to.Family(name, MetricType.Gauge, help);
+            foreach (FeedReport feed in feeds)
+            {
+                foreach (FeedGroupReport group in feed.Groups.OrderByDescending(static one => one.Lag).Take(GroupsMax))
+                    to.Sample(figure(group), ("feed", feed.Name), ("group", group.Name));
+            }
+        }
+    }
+}
