@@ -16,6 +16,11 @@ internal static class NodePorts
     /// <summary>The limit for identifying an unknown program, which may never respond.</summary>
     private const int ProbeTimeoutMs = 2_000;
 
+    /// <summary>The members' Redis addresses in a reply to TORC.CLUSTER STATUS. Older versions report none.</summary>
+    internal static IEnumerable<HostAndPort> MembersIn(RespValue status) => (status["nodes"]?.Items ?? [])
+        .Where(static node => node.Items.Count > 6)
+        .Select(static node => new HostAndPort(node.Items[5].Text, (int)node.Items[6].Integer));
+
     /// <summary>The Redis address of the node with this HTTP address, or null if there is none.</summary>
     /// <exception cref="HttpRefusedException">The HTTP port requires other credentials.</exception>
     internal static HostAndPort? ForClients(HostAndPort http, NodeAccess access)

@@ -1,4 +1,5 @@
 using Torc.Protocols.Resp;
+using Torc.Server.Cli.Client;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Shell;
@@ -27,9 +28,7 @@ internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> O
     /// <summary>A node of Torc tells where clients reach each; one of an older version, and Redis, where clients of a cluster do.</summary>
     private static IEnumerable<HostAndPort> NodesOf(ServerLink link)
     {
-        RespValue status = Ask(link, "TORC.CLUSTER", "STATUS");
-        HostAndPort[] nodes = [.. (status.IsError ? [] : status["nodes"]?.Items ?? []).Where(static node => node.Items.Count > 6)
-            .Select(static node => new HostAndPort(node.Items[5].Text, (int)node.Items[6].Integer))];
+        HostAndPort[] nodes = [.. NodePorts.MembersIn(Ask(link, "TORC.CLUSTER", "STATUS"))];
         if (nodes.Length > 0)
             return nodes;
         RespValue slots = Ask(link, "CLUSTER", "SLOTS");

@@ -80,6 +80,7 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
             "torc ring --json | jq '.partitions[] | select(.firstSlot <= 866 and .lastSlot >= 866)'",
         ],
         ["config"] = ConfigurationCommand.Examples,
+        ["feed"] = FeedCommand.Examples,
         ["hotkeys"] = HotKeysCommand.Examples,
         ["conflicts"] = ConflictsCommand.Examples,
         ["backup"] = BackupCommand.Examples,

@@ -67,6 +67,7 @@ public static class TorcCommands
             CliCommand.Make(),
             SqlCommand.Make(),
             ConfigurationCommand.Make(),
+            FeedCommand.Make(),
             StatusCommand.Make(),
             RingCommand.Make(),
             BackupCommand.Make(),
