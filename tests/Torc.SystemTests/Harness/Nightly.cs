@@ -28,6 +28,9 @@ internal static class Nightly
     /// <summary>Tests that lose each data center of a cluster in turn.</summary>
     internal const string Sites = "sites";
 
+    /// <summary>Tests of change feeds and their consumers.</summary>
+    internal const string Feeds = "feeds";
+
     /// <summary>The test that grows a cluster to thirty processes.</summary>
     internal const string Growth = "growth";
 
