@@ -11,7 +11,8 @@ internal sealed class EchoedRoots(NodeHost host) : FrameTampering
 {
     private const byte Depth = 1; // equal roots are not asked for their depth
     private const int RootBytes = 10;
-    private static readonly byte[] Keyspaces = [.. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id), KeyspaceSettings.SystemId];
+    private static readonly byte[] Keyspaces =
+        [.. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id), KeyspaceSettings.SystemId];
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {

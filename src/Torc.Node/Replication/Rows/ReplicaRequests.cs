@@ -154,7 +154,8 @@ internal sealed class ReplicaRequests(Shard shard)
         return known;
     }
 
-    private static bool IsReplicated(byte keyspace) => keyspace is < KeyspaceSettings.DataKeyspacesMax or KeyspaceSettings.SystemId;
+    private static bool IsReplicated(byte keyspace) =>
+        keyspace is < KeyspaceSettings.DataKeyspacesMax or KeyspaceSettings.SystemId;
 
     private WriteReply ReplyTo(in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>
         new(operation, status, shard.IsInSync(message.Partition), winner)

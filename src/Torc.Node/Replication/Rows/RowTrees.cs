@@ -41,7 +41,8 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     /// <summary>Keyspaces whose rows are replicated: the databases, the outboxes and the system's.</summary>
     public const int Keyspaces = KeyspaceSettings.DataKeyspacesMax + 1;
 
-    public static byte KeyspaceAt(int index) => index == KeyspaceSettings.DataKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
+    public static byte KeyspaceAt(int index) =>
+        index == KeyspaceSettings.DataKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
 
     /// <summary>One bit for each index of <see cref="KeyspaceAt"/> whose keyspace may have records.</summary>
     public static int UsedKeyspaces(ShardStore store)

@@ -5,6 +5,7 @@ using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.Paging;
@@ -48,6 +49,8 @@ public sealed class PagedRestoreTests
         foreach (SavedValue value in saved.Values(0, 0))
         {
             (value.Trees is not null).ShouldBe(flatBytesMax == 0);
+            if (value.Head.Kind == RowKind.Stream)
+                StreamGroups.NamesIn(value.Bytes, value.Trees?.Pieces() ?? []).Single().ShouldBe("group"u8.ToArray());
             if (value.Trees is null)
                 target.Load(value, isLong: true).ShouldBe("+OK");
             else
