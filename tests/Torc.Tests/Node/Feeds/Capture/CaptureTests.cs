@@ -117,7 +117,31 @@ public sealed class CaptureTests
     {
         FeedClient client = Start();
         long first = client.Call("TORC.MCSET", "k", "v", "WITHCAS").Items[1].Integer;
-        client.Run($"TORC.MCDEL k CAS {first}", "TORC.MCSET k v", $"TORC.MCDEL k CAS {first}").ShouldBe("0 0 2");
+        client.Run($"TORC.MCDEL k CAS {first}").ShouldBe("0");
+        client.Run("TORC.MCSET k v", $"TORC.MCDEL k CAS {first}").ShouldBe("0 2");
+    }
+
+    [Fact]
+    public void A_request_from_before_the_feed_is_not_applied_again()
+    {
+        var client = new FeedClient(new IndexedCluster(nodes: 3));
+        client.Run("TORC.REQUEST a INCR k", "TORC.REQUEST a INCR k2");
+        client.Run("SET k2 5");
+        client.Cluster.AddFeed("f", "k");
+        client.Run("TORC.REQUEST a INCR k", "TORC.REQUEST a INCR k2").ShouldStartWith("1 TIMEOUT the outcome is not");
+        client.Run("MGET k k2").ShouldBe("[1 5]");
+        client.ShouldRead();
+    }
+
+    [Fact]
+    public void A_move_between_large_lists_has_both_entries()
+    {
+        FeedClient client = Start(nodes: 1);
+        string elements = string.Concat(Enumerable.Range(0, 5_000).Select(static index => $" e{index}"));
+        client.Run("RPUSH k{t}1" + elements, "RPUSH k{t}2" + elements);
+        client.Read();
+        client.Run("LMOVE k{t}1 k{t}2 LEFT RIGHT").ShouldBe("e0");
+        client.ShouldRead("k{t}1 lpop list old:0=e0 del:0=", "k{t}2 rpush list new:5000=e0");
     }
 
     [Theory]
