@@ -13,6 +13,16 @@ internal static class TestFeeds
         this LoopCluster cluster, string name, string prefix, FeedValues values = FeedValues.None, int streams = 1,
         Func<FeedDefinition, FeedDefinition>? adjust = null)
     {
+        FeedDefinition feed = cluster.PrepareFeed(name, prefix, values, streams, adjust);
+        cluster.ChangeFeeds(map => FeedSteps.Add(map, feed));
+        return cluster[0].Node.View.Map!.Feeds.Find(name).ShouldNotBeNull();
+    }
+
+    /// <summary>Creates the streams of such a feed, and returns its definition without adding it.</summary>
+    public static FeedDefinition PrepareFeed(
+        this LoopCluster cluster, string name, string prefix, FeedValues values = FeedValues.None, int streams = 1,
+        Func<FeedDefinition, FeedDefinition>? adjust = null)
+    {
         var feed = new FeedDefinition(0, name, 0, 0, Encoding.UTF8.GetBytes(prefix))
         {
             State = FeedState.Active,
@@ -28,8 +38,7 @@ internal static class TestFeeds
             cluster[0].Call("XGROUP", "DESTROY", stream, "g").ShouldBe(":1");
             cluster[0].Call("XSETID", stream, $"{feed.StartMs}-0").ShouldBe("+OK");
         }
-        cluster.ChangeFeeds(map => FeedSteps.Add(map, feed));
-        return cluster[0].Node.View.Map!.Feeds.Find(name).ShouldNotBeNull();
+        return feed;
     }
 
     /// <summary>Has the next map decided, and gives all nodes time to adopt it.</summary>

@@ -207,7 +207,7 @@ public sealed class CaptureTests
         var client = new FeedClient(new IndexedCluster(nodes: 4)) { Node = 3 };
         LoopCluster cluster = client.Cluster;
         string key = KeyAwayFrom(cluster, node: 3);
-        var feed = new FeedDefinition(0, "f", 0, 0, [(byte)'k']) { Values = FeedValues.New };
+        FeedDefinition feed = cluster.PrepareFeed("f", "k", FeedValues.New);
         for (int node = 0; node < 3; node++)
             cluster.Cut(node, 3);
         cluster.ChangeFeeds(map => FeedSteps.Add(map, feed));
@@ -228,9 +228,10 @@ public sealed class CaptureTests
         LoopCluster cluster = client.Cluster;
         string key = KeyAwayFrom(cluster, node: 0);
         int coordinator = cluster[0].ReplicasOf(key)[0];
+        FeedDefinition feed = cluster.PrepareFeed("g", "k");
         cluster.Cut(coordinator, 0);
         cluster[0].Call("TORC.REQUEST", "a", "SET", key, "1").ShouldBe("");
-        var change = new OperatorRequest.ChangeFeeds(static map => FeedSteps.Add(map, new(0, "g", 0, 0, [])));
+        var change = new OperatorRequest.ChangeFeeds(map => FeedSteps.Add(map, feed));
         cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, change), cluster.Now, outbox));
         cluster.Elapse(20);
         cluster[0].Node.View.Map!.Feeds.Find("g").ShouldNotBeNull();
