@@ -4,6 +4,7 @@ using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Loads;
@@ -21,7 +22,7 @@ public sealed record CommandLine
           --seed N            run one seed (default 1)
           --seeds A..B        run the seeds from A to B
           --jobs N            run so many seeds side by side (default: one for each processor)
-          --minutes M         simulated minutes of faults per seed (default 1)
+          --minutes M         simulated minutes of faults per seed (default 1, or 0.1 with --feeds)
           --defect NAME       switch on a deliberate defect: the run must fail
           --provoke NAME      the faults and settings that show a defect, without it: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
@@ -29,6 +30,7 @@ public sealed record CommandLine
           --units             send units of commands, and wait for elements of lists, in every run
           --only-units        like --units, without the other clients, which makes a run cheaper
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
+          --feeds             write keys that change feeds cover, and check the feeds and their consumers
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
           --sites 2,2,1       use sites with these numbers of replicas, 30 to 150 ms apart; with --healthy: lose each of
                               three sites in turn, and let no command fail in the others
@@ -67,7 +69,8 @@ public sealed record CommandLine
 
     public int Jobs { get; init; } = Environment.ProcessorCount;
 
-    public double Minutes { get; init; } = 1;
+    /// <summary>Null for the default of the kind of run.</summary>
+    public double? Minutes { get; init; }
 
     public Defect Defect { get; init; }
 
@@ -125,6 +128,9 @@ public sealed record CommandLine
     /// <summary>Every run is one of <see cref="HealthyRuns"/>.</summary>
     public bool Healthy { get; init; }
 
+    /// <summary>Every run is one of <see cref="FeedRuns"/>.</summary>
+    public bool Feeds { get => field || FeedRuns.Stages(Provoked); init; }
+
     public int? Nodes { get; init; }
 
     /// <summary>The number of replicas in each site; see <see cref="SiteRuns"/>.</summary>
@@ -144,11 +150,13 @@ public sealed record CommandLine
     /// <summary>The run that these options make of a seed.</summary>
     public RunPlan PlanOf(ulong seed)
     {
-        long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
-        RunSettings drawn = Healthy
-            ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
+        long micros = (long)((Minutes ?? (Feeds ? FeedRuns.Minutes : 1)) * TimeSpan.MicrosecondsPerMinute);
+        RunSettings drawn = Feeds ? FeedRuns.Draw(seed, Provoked)
+            : Healthy ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
             : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies, Paging).Settings;
-        RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax, Reshards = Reshards };
+        RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };
+        if (Reshards)
+            settings = settings with { Reshards = true };
         if (SiteReplicas is not null)
             settings = SiteRuns.Into(settings, SiteReplicas, seed);
         if (Shards is { } shards)
@@ -225,6 +233,7 @@ public sealed record CommandLine
         "--no-paging" => this with { Paging = false },
         "--policies" => this with { Policies = true },
         "--reshard" => this with { Reshards = true },
+        "--feeds" => this with { Feeds = true },
         "--healthy" => this with { Healthy = true },
         "--units" => this with { Units = true },
         "--only-units" => this with { Units = true, OnlyUnits = true },

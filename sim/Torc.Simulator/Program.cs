@@ -4,6 +4,7 @@ using Torc.Simulator.ActiveActive;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
 using Torc.Simulator.Failovers;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Recovery;
@@ -25,6 +26,7 @@ var all = Stopwatch.StartNew();
 int failures = 0;
 double simulatedSeconds = 0;
 var paging = new PagingCoverage();
+var feeds = new FeedCoverage();
 IEnumerable<ulong> seeds = Enumerable.Range(0, (int)(line.LastSeed - line.FirstSeed + 1)).Select(index => line.FirstSeed + (ulong)index);
 
 if (line.LargeClusterNodes is { } size)
@@ -106,6 +108,8 @@ foreach ((RunResult result, double seconds) in seeds.AsParallel().AsOrdered().Wi
     Console.WriteLine(RunReport.Summary(result, seconds));
     simulatedSeconds += result.SimulatedMicros / 1e6;
     paging = paging.Plus(result.Paging);
+    if (result.Feeds is { } coverage)
+        feeds.Add(coverage);
     if (line.Verbose)
         Console.WriteLine(RunReport.Details(result));
     if (!result.Failed)
@@ -125,6 +129,8 @@ if (line.LastSeed > line.FirstSeed)
         + $"{simulatedSeconds / 3600:F1} hours of a cluster's life in {all.Elapsed.TotalSeconds:F0} s, {simulatedSeconds / all.Elapsed.TotalSeconds:F0}x");
     Console.WriteLine(paging);
 }
+if (line.Feeds)
+    Console.WriteLine($"feed coverage:\n{feeds}");
 return failures == 0 ? 0 : 1;
 
 (RunResult Result, double Seconds) Run(ulong seed)

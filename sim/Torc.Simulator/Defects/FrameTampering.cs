@@ -44,6 +44,8 @@ internal abstract class FrameTampering
         Defect.RoundJoinedLate => new LateJoins(host),
         Defect.BulkLoadOvertaken or Defect.PipelineOutlivesTimeout => new BrokenPipelines(defect),
         Defect.MultiKeyReadNotValidated => new BrokenPrepares(Defect.ReadsNotValidated),
+        Defect.OutboxWrittenBeforeCommit or Defect.OutboxNotValidated or Defect.ReportsNotRepeated
+            or Defect.StartBarrierSkipped => new BrokenFeedMessages(defect),
         Defect.SetTorn => new TornBatches(),
         _ => WithoutHost(defect),
     };

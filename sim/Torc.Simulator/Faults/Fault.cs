@@ -59,7 +59,7 @@ public sealed record Fault(int Number, FaultKind Kind, long AtMicros, long Durat
         if (options.TargetsBridge)
             return BridgeFaults.Plan(options, random, durationMicros);
         var faults = new List<Fault>();
-        for (long at = 0; ;)
+        for (long at = options.StartMicros; ;)
         {
             at += 1 + (long)random.Exponential(options.IntervalMeanMicros);
             if (at >= durationMicros || options.Kinds.Count == 0)

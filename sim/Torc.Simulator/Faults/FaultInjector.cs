@@ -32,6 +32,9 @@ internal sealed class FaultInjector(
     /// <summary>Faults that happened, by kind.</summary>
     public SortedDictionary<FaultKind, int> Counts { get; } = [];
 
+    /// <summary>The wipes that were not skipped for fear of losing data.</summary>
+    public int WipedMachines { get; private set; }
+
     public void Schedule(IEnumerable<Fault> faults)
     {
         foreach (Fault fault in faults)
@@ -198,9 +201,11 @@ internal sealed class FaultInjector(
 
     private void Wipe(Fault fault, SimulatedMachine machine)
     {
-        if (!MayLoseData || (settings.Changes.IsAny && !machines.CanLose(machine)))
+        bool needsVoters = settings.Changes.IsAny || settings.Feeds is not null;
+        if (!MayLoseData || (needsVoters && !machines.CanLose(machine)))
             return;
         losses.Lost(machine.Id, queue.NowMicros);
+        WipedMachines++;
         machine.Wipe();
         Undo(fault, machine.Start);
     }

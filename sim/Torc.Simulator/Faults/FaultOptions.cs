@@ -7,6 +7,9 @@ public sealed record FaultOptions
 {
     public static FaultOptions None { get; } = new() { Kinds = [] };
 
+    /// <summary>No fault begins before this time.</summary>
+    public long StartMicros { get; init; }
+
     /// <summary>Mean time between two faults, in microseconds.</summary>
     public long IntervalMeanMicros { get; init; } = 3_000_000;
 

@@ -400,4 +400,43 @@ public enum Defect
 
     /// <summary>Trees that a row no longer has are never swept.</summary>
     RetiredTreeForgotten,
+
+    /// <summary>APPEND changes a covered key without an entry in its outbox.</summary>
+    ChangeNotCaptured,
+
+    /// <summary>The retry of a covered write is not recognized by its request ID.</summary>
+    CapturedRetryRunsAgain,
+
+    /// <summary>Each entry of a transaction has its own transaction ID.</summary>
+    TransactionIdNotShared,
+
+    /// <summary>The expiry sweep leaves covered keys alone, so they vanish without an entry.</summary>
+    ExpiryNotCaptured,
+
+    /// <summary>A replica keeps the outbox entries of a batch that is aborted.</summary>
+    OutboxWrittenBeforeCommit,
+
+    /// <summary>A replica accepts the write of an outbox that has changed since it was read.</summary>
+    OutboxNotValidated,
+
+    /// <summary>The relay leaves an entry that it has moved in its outbox.</summary>
+    RelayedEntryKept,
+
+    /// <summary>The relay moves the newest entry of an outbox first.</summary>
+    OutboxReversed,
+
+    /// <summary>An outbox is reported to its relay only when it changes.</summary>
+    ReportsNotRepeated,
+
+    /// <summary>A feed starts while earlier writes are still on their way to replicas.</summary>
+    StartBarrierSkipped,
+
+    /// <summary>A snapshot adds no entries for the keys that it finds.</summary>
+    SnapshotSkipsKeys,
+
+    /// <summary>Retention does not record the last entry that it has removed.</summary>
+    GapNotRecorded,
+
+    /// <summary>The outboxes of a dropped feed are not deleted.</summary>
+    DropLeavesOutboxes,
 }

@@ -55,7 +55,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
             bool owned = isHere && map.IsReplica(_partition, (ushort)node);
             if (isHere && !owned && HoldsRows(shard.Store))
                 former.Add((node, _partition));
-            for (_keyspace = 0; owned && _keyspace < KeyspaceSettings.UserKeyspacesMax; _keyspace++)
+            for (_keyspace = 0; owned && _keyspace < KeyspaceSettings.DataKeyspacesMax; _keyspace++)
             {
                 _root = 0;
                 _wasRead = true;
@@ -89,7 +89,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
 
     private bool HoldsRows(ShardStore store)
     {
-        for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+        for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
         {
             if (store.Counts(keyspace, (ushort)_partition).Records > 0)
                 return true;

@@ -3,6 +3,7 @@ using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.Paging;
 
 namespace Torc.Simulator.Runs;
@@ -53,6 +54,9 @@ public sealed record RunResult(
     public int QueueMoves { get; init; }
 
     public PagingCoverage Paging { get; init; } = new();
+
+    /// <summary>Null in a run without feeds.</summary>
+    public FeedCoverage? Feeds { get; init; }
 
     public EnvelopeCounts Envelopes { get; init; }
 

@@ -11,6 +11,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
@@ -127,6 +128,9 @@ public sealed record RunSettings
     public PagingWorkload Paging { get; init; } = PagingWorkload.None;
 
     public int CollectionClients => !IsUpgraded && LevelMax >= ClusterLevel.AtomicCommits ? Paging.Clients : 0;
+
+    /// <summary>Null except in <see cref="FeedRuns"/>.</summary>
+    public FeedWorkload? Feeds { get; init; }
 
     public FaultOptions Faults { get; init; } = new();
 

@@ -13,7 +13,9 @@ using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
+using Torc.Simulator.Defects;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
@@ -70,6 +72,7 @@ public sealed class SimulationRun
     private readonly IndexClients _indexes;
     private readonly SiblingClients _siblings;
     private readonly CollectionClient[] _collections;
+    private readonly FeedClients? _feeds;
     private readonly NodeChecker _nodes;
     private readonly List<Violation> _violations = [];
     private bool _hasCheckedOrphans;
@@ -95,7 +98,8 @@ public sealed class SimulationRun
             Defect.PolicyIgnored => (settings with { HasPolicies = false }).Formation,
             _ => settings.Formation,
         };
-        var context = new ClusterContext(settings, formation, _queue, _network, Commands, _observer, plan.Defect)
+        CommandTable commands = FeedRuns.Stages(plan.Defect) ? BrokenFeedCommands.CreateTable(plan.Defect) : Commands;
+        var context = new ClusterContext(settings, formation, _queue, _network, commands, _observer, plan.Defect)
         {
             Members = () => [.. placements.Newest?.Nodes.Select(node => node.PeerAddress) ?? []],
             OnOpened = settings.Paging.IsAny ? machine => _nodes.CheckReachable(machine, _queue.NowMicros) : null,
@@ -117,6 +121,7 @@ public sealed class SimulationRun
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
+        _feeds = settings.Feeds is { } feeds ? new FeedClients(feeds, callers, _machines, random.Fork("feeds")) : null;
         int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
             client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
@@ -175,6 +180,7 @@ public sealed class SimulationRun
         _caches.Start();
         _indexes.Start();
         _siblings.Start();
+        _feeds?.Start();
         Array.ForEach(_collections, static client => client.Start());
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
@@ -192,6 +198,7 @@ public sealed class SimulationRun
         _caches.Stop();
         _indexes.Stop();
         _siblings.Stop();
+        _feeds?.Stop();
         Array.ForEach(_collections, static client => client.Stop());
         _injector.HealAll();
         _operator.Heal();
@@ -277,6 +284,8 @@ public sealed class SimulationRun
         _history.HintsDeliveredMicros = _queue.NowMicros;
         if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients wait for ever", IsQuiet))
             return;
+        if (_feeds is not null && !CheckFeeds(_feeds))
+            return;
         if (_plan.Settings.WaitingClients > 0 && !Converge("nodes did not see each other as healthy", IsHealthy))
             return;
         _lists.Finish([.. _machines.Members], _injector.ClockErrorMsMax);
@@ -288,6 +297,19 @@ public sealed class SimulationRun
             && Converge("locks or claims of transactions remain", HasNoLocks)
             && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
             CheckIndexes();
+    }
+
+    private bool CheckFeeds(FeedClients feeds)
+    {
+        feeds.BeginCheck();
+        if (!Converge("the feed did not start, or could not be read", () => feeds.IsChecked))
+            _violations.Add(new Violation(ConvergenceInvariant, feeds.LastFailures));
+        _violations.AddRange(feeds.Violations);
+        foreach ((FaultKind kind, int count) in _injector.Counts)
+            feeds.Coverage.Add($"faults {kind}", kind == FaultKind.Wipe ? _injector.WipedMachines : count);
+        feeds.Coverage.Add("faults topology changes", _observer.Placements.ChangesEnded);
+        feeds.Coverage.Add("changes envelopes", _observer.Envelopes.Sent);
+        return _violations.Count == 0;
     }
 
     /// <summary>Once all is built, entries have to agree with their rows at once.</summary>
@@ -430,8 +452,9 @@ public sealed class SimulationRun
             machine.Host?.Stop();
     }
 
-    private string[] TraceOf(string? key) =>
-        key is null ? [] : [.. _history.On(key).Select(static operation => operation.ToString())];
+    private string[] TraceOf(string? key) => key is null
+        ? []
+        : [.. _history.On(key).Select(static operation => operation.ToString()), .. _feeds?.TraceOf(key) ?? []];
 
     private bool IsAcross(int from, int to) =>
         from < _plan.Settings.Nodes && to < _plan.Settings.Nodes && from % _plan.Settings.DataCentres != to % _plan.Settings.DataCentres;
@@ -468,6 +491,7 @@ public sealed class SimulationRun
         PipelineReads = _pipelines.Reads,
         QueueMoves = _jobs.Moves,
         Paging = CountPaging(),
+        Feeds = _feeds?.Coverage,
         Envelopes = _observer.Envelopes,
         Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,

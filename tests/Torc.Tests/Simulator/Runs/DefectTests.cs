@@ -1,4 +1,5 @@
 using Torc.Simulator.Failovers;
+using Torc.Simulator.Feeds;
 using Torc.Simulator.Runs;
 using Torc.Tests.Node.Replication.Commits;
 
@@ -113,7 +114,8 @@ public class DefectTests
     public static TheoryData<Defect> Defects =>
     [
         .. Enum.GetValues<Defect>()
-            .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Stages(defect)),
+            .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Stages(defect))
+            .Where(defect => !FeedRuns.Stages(defect)),
     ];
 
     [Theory]

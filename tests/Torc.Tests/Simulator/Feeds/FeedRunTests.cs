@@ -1,0 +1,62 @@
+using Torc.Simulator.Feeds;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Feeds;
+
+public sealed class FeedRunTests
+{
+    private const int SeedsMax = 200;
+    private const long DurationMicros = 3_000_000;
+
+    /// <summary>What a checker has to report.</summary>
+    private static readonly Dictionary<Defect, string> Findings = new()
+    {
+        [Defect.ChangeNotCaptured] = "is missing from the feed",
+        [Defect.CapturedRetryRunsAgain] = "is in the feed twice",
+        [Defect.TransactionIdNotShared] = "lacks the ID of its transaction",
+        [Defect.ExpiryNotCaptured] = "but the store has",
+        [Defect.OutboxWrittenBeforeCommit] = "does not follow from",
+        [Defect.OutboxNotValidated] = "invariant 29",
+        [Defect.RelayedEntryKept] = "is in the feed twice",
+        [Defect.OutboxReversed] = "is ahead of the earlier",
+        [Defect.ReportsNotRepeated] = "still has outboxes",
+        [Defect.StartBarrierSkipped] = "invariant 30",
+        [Defect.SnapshotSkipsKeys] = "the replay ends with nothing",
+        [Defect.GapNotRecorded] = "silently skipped",
+        [Defect.DropLeavesOutboxes] = "still has outboxes",
+    };
+
+    public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(FeedRuns.Stages)];
+
+    [Fact]
+    public void A_run_passes_and_can_be_replayed()
+    {
+        RunPlan plan = PlanOf(seed: 1, Defect.GapNotRecorded);
+
+        RunResult result = SimulationRun.Run(plan);
+
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+        string[] exercised = ["changes acknowledged", "entries expired", "groups entries", "readers FEEDGAP"];
+        foreach (string name in exercised)
+            result.Feeds![name].ShouldBeGreaterThan(0, name);
+        SimulationRun.Run(plan).EventHash.ShouldBe(result.EventHash);
+    }
+
+    [Theory]
+    [MemberData(nameof(Defects))]
+    public void A_deliberate_defect_fails_a_run_that_passes_without_it(Defect defect)
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly feed-seeds");
+        string finding = Findings[defect];
+
+        RunPlan? caught = Enumerable.Range(1, SeedsMax).Select(seed => PlanOf(seed, defect))
+            .FirstOrDefault(plan => Report(plan with { Defect = defect }).Contains(finding, StringComparison.Ordinal));
+
+        Report(caught.ShouldNotBeNull()).ShouldBeEmpty();
+    }
+
+    private static RunPlan PlanOf(int seed, Defect provoked) =>
+        RunPlan.Of((ulong)seed, FeedRuns.Draw((ulong)seed, provoked), DurationMicros);
+
+    private static string Report(RunPlan plan) => RunReport.Violations(SimulationRun.Run(plan));
+}
