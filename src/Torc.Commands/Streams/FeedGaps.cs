@@ -1,5 +1,6 @@
 using Torc.Core.Cells.Streams;
 using Torc.Core.Feeds;
+using Torc.Core.Replication;
 using Torc.Node.Clients.Access;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -48,10 +49,26 @@ internal readonly struct FeedGaps
 
     /// <summary>For a read of the entries after a position.</summary>
     public bool RefusesAfter(StreamId position, in StreamView stream) =>
-        (IsInOtherDatabase ? RefusesMissing() : RefusesDropped())
+        (IsInOtherDatabase ? RefusesMissing() : RefusesDropped()) || RefusesBroken()
         || (HasGapAfter(position, stream) && Refuse(
             $"FEEDGAP '{Key}' no longer has all entries after {position}; resynchronize your copy of the keys, and "
-            + $"continue after {FeedStream.StartOf(_feed!, stream)} or a later ID"));
+            + $"continue after {FeedStream.StartOf(_feed!, stream)} or a later entry"));
+
+    /// <summary>
+    /// For a position that claims to be an entry's ID. If the stream lacks that entry, it has lost its end since the
+    /// consumer read it. Below a quorum, a position after the last ID may only mean that the replica is behind.
+    /// </summary>
+    public bool RefusesUnknown(StreamId position, in StreamView stream)
+    {
+        if (_feed is null || position == stream.LastId || position <= FeedStream.StartOf(_feed, stream))
+            return false;
+        bool isUnknown = position > stream.LastId
+            ? _request.ReadLevel == Levels.AtLeastQuorumOfAll(_request.ReadLevel)
+            : !stream.Entries(position, position).MoveNext();
+        return isUnknown && Refuse(
+            $"FEEDGAP '{Key}' has no entry {position}, so the ID is wrong or writes were lost; resynchronize your "
+            + $"copy of the keys, and continue after {stream.LastId}");
+    }
 
     /// <summary>For a range that includes its first ID. A range from 0 asks for whatever is retained.</summary>
     public bool RefusesFrom(StreamId first, in StreamView stream) => first == StreamId.Zero || _feed is null
@@ -64,6 +81,8 @@ internal readonly struct FeedGaps
     {
         if (_feed is null)
             return false;
+        if (RefusesBroken())
+            return true;
         if (position != StreamId.Max)
         {
             return group.FindConsumer(consumer) is >= 0 and int owner
@@ -92,6 +111,8 @@ internal readonly struct FeedGaps
         }
         return false;
     }
+
+    private bool RefusesBroken() => _feed?.FaultError is { } error && Refuse(error);
 
     private bool HasGapAfter(StreamId position, in StreamView stream) =>
         _feed is not null && FeedStream.HasGapAfter(position, _feed, stream);

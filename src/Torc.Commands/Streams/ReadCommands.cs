@@ -70,13 +70,15 @@ internal static class ReadCommands
         if (!context.TryStream(out StreamView stream))
             return;
         ReadOptions.TryParse(context.Arguments, out ReadOptions options);
-        ReadOnlySpan<byte> error = TryParseAfter(context.Arguments[options.KeysAt + 1], stream, out StreamId after);
+        ReadOnlySpan<byte> position = context.Arguments[options.KeysAt + 1];
+        ReadOnlySpan<byte> error = TryParseAfter(position, stream, out StreamId after);
         if (!error.IsEmpty)
         {
             context.Reply.Error(error);
             return;
         }
-        if (FeedGaps.Of(context).RefusesAfter(after, stream))
+        FeedGaps gaps = FeedGaps.Of(context);
+        if (gaps.RefusesAfter(after, stream) || (position.Contains((byte)'-') && gaps.RefusesUnknown(after, stream)))
             return;
         if (!stream.HasAfter(after))
         {

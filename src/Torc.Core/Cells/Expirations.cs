@@ -24,6 +24,17 @@ public static class Expirations
         return new ExpiredParts(fields.Left - live, EndsKey: live == 0);
     }
 
+    /// <summary>The earliest expiry time of the key and its fields, or <see cref="long.MaxValue"/>.</summary>
+    public static long EarliestMs(scoped in RowView row)
+    {
+        long earliest = row.HasDeadline ? row.DeadlineMs : long.MaxValue;
+        if (!row.HasFieldDeadlines)
+            return earliest;
+        for (var fields = new ElementReader(row.Kind, row.Value, wallMs: 0); fields.MoveNext();)
+            earliest = fields.DeadlineMs == 0 ? earliest : Math.Min(earliest, fields.DeadlineMs);
+        return earliest;
+    }
+
     /// <summary>The value without them.</summary>
     public static ReadOnlySpan<byte> ValueLeft(scoped in RowView row, long wallMs)
     {

@@ -7,6 +7,7 @@
 // The map depends only on the previous map and on who survives. Operators who ask two survivors at once therefore get
 // the same map, even when no voters decide it.
 
+using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
@@ -114,7 +115,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             yield return $"QUORUM writes may be lost and transactions split, because in {exposed} of "
                 + $"{map.PartitionCount} partitions a majority of the replicas is down or not in sync.";
             if (!map.Feeds.IsEmpty)
-                yield return "Change feeds would no longer match the keys, and must be dropped and created again.";
+                yield return "Consumers of change feeds would get FEEDGAP until you drop and recreate the feeds.";
         }
     }
 
@@ -144,6 +145,8 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             draft.Moves[partition] = shrinks ? new ReplicaMove(MoveStage.Pending, staying) : null;
             draft.PartitionEpochs[partition] = draft.Epoch;
         }
+        if (Partitions.Any(MayLoseWrites))
+            FeedSteps.RecordLostWrites(draft);
         string[] sites = [.. OtherLostDataCentres(), dataCentre];
         draft.Copies =
             ReplicationFactor.Of(map.Copies.ByDataCentre.Where(part => !sites.Contains(part.DataCentre)), out _)

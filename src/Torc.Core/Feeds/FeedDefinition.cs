@@ -28,6 +28,14 @@ public enum FeedState : byte
     Dropping = 4,
 }
 
+/// <summary>Why a feed may lack entries. The numbers are stored in the cluster map.</summary>
+public enum FeedFault : byte
+{
+    None = 0,
+    LostWrites = 1,
+    IncompleteSnapshot = 2,
+}
+
 /// <summary>A change feed, as the cluster map describes it. Its options never change.</summary>
 /// <param name="Id">The epoch of the map that added the feed, so it is never reused.</param>
 /// <param name="Name">Unique in the cluster, across all databases.</param>
@@ -44,6 +52,9 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     public const long MaxAgeSecondsMax = 100 * 365 * DefaultMaxAgeSeconds;
 
     public FeedState State { get; init; } = FeedState.Starting;
+
+    /// <summary>A feed with a fault is broken: it keeps recording, but consumers get an error.</summary>
+    public FeedFault Fault { get; init; }
 
     public int Streams { get; init; } = 1;
 
@@ -67,10 +78,20 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
 
     public bool IsCapturing => State != FeedState.Dropping;
 
+    public bool IsIntact => IsCapturing && Fault == FeedFault.None;
+
     /// <summary>The streams exist, and every covered write gets an entry.</summary>
     public bool HasStreams => State is FeedState.Snapshot or FeedState.Active;
 
-    public string StateName => State.ToString().ToLowerInvariant();
+    public string StateName => IsCapturing && !IsIntact ? "broken" : State.ToString().ToLowerInvariant();
+
+    /// <summary>The error that consumers get if the feed is broken, or null.</summary>
+    public string? FaultError => Fault == FeedFault.None ? null
+        : $"FEEDGAP feed {Name} is broken, because "
+            + (Fault == FeedFault.LostWrites
+                ? "a majority of some replicas was lost"
+                : "its snapshot could not include a key (see the log)")
+            + "; drop the feed, create it again, and resynchronize your copy of the keys";
 
     public string ValuesName => Values.ToString().ToLowerInvariant();
 

@@ -8,6 +8,9 @@ public sealed record FeedProgress(ulong Id, FeedState State)
     /// <summary>The snapshot has covered this many partitions, from the first on.</summary>
     public int SnapshotPartitions { get; init; }
 
+    /// <summary>The snapshot has left out a key. That is recorded before the partitions are.</summary>
+    public bool HasSkippedKey { get; init; }
+
     /// <summary>No entry ID of the deleted streams had a later time.</summary>
     public long LastMs { get; init; }
 
@@ -19,6 +22,7 @@ public sealed record FeedProgress(ulong Id, FeedState State)
         { State: FeedState.Dropping } => FeedSteps.Remove(map, Id, LastMs),
         { State: FeedState.Starting } feed =>
             FeedSteps.Advance(map, Id, feed.HasSnapshot ? FeedState.Snapshot : FeedState.Active),
+        { IsIntact: true } when HasSkippedKey => FeedSteps.Break(map, Id, FeedFault.IncompleteSnapshot),
         _ when SnapshotPartitions == map.PartitionCount => FeedSteps.Advance(map, Id, FeedState.Active),
         { } feed when SnapshotPartitions > feed.SnapshotPartitions =>
             FeedSteps.RecordSnapshot(map, Id, SnapshotPartitions),

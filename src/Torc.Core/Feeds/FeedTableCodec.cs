@@ -8,7 +8,7 @@ namespace Torc.Core.Feeds;
 /// <code>
 ///  table: retired time 8, then the feeds
 ///  feed:  ID 8, name, database 1, place 1, prefix, state 1, streams 2, values 1, snapshot 1, maximum age 8,
-///         maximum bytes 8, start time 8, partitions in the snapshot 2
+///         maximum bytes 8, start time 8, partitions in the snapshot 2, fault 1
 /// </code>
 /// </summary>
 internal static class FeedTableCodec
@@ -34,6 +34,7 @@ internal static class FeedTableCodec
             to.WriteInt64(feed.MaxBytes);
             to.WriteInt64(feed.StartMs);
             to.WriteUInt16((ushort)feed.SnapshotPartitions);
+            to.WriteByte((byte)feed.Fault);
         }
         return to.Written.ToArray();
     }
@@ -60,6 +61,7 @@ internal static class FeedTableCodec
                 MaxBytes = from.ReadInt64(),
                 StartMs = from.ReadInt64(),
                 SnapshotPartitions = from.ReadUInt16(),
+                Fault = (FeedFault)from.ReadByte(),
             });
         }
         table = new FeedTable([.. all], retiredMs);
@@ -89,5 +91,6 @@ internal static class FeedTableCodec
             MaxAgeSeconds: > 0 and <= FeedDefinition.MaxAgeSecondsMax,
             MaxBytes: > 0,
             StartMs: > 0,
+            Fault: <= FeedFault.IncompleteSnapshot,
         };
 }

@@ -12,6 +12,7 @@
 // therefore finds a new coordinator when one dies, and keeps its place in the queue.
 
 using Torc.Core.Cells;
+using Torc.Core.Feeds;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
@@ -99,7 +100,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(LockCommands.Nothing);
         if (_transaction is not null && isHeld)
             return; // another key has something, too: it is let go with the other waits
-        if (_transaction is null && (EndIfDenied() || EndIfFeedDropped(awaited)))
+        if (_transaction is null && (EndIfDenied() || EndIfFeedFailed(awaited)))
             return;
         _waits.Remove(part);
         if (_transaction is not null)
@@ -143,12 +144,13 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         return true;
     }
 
-    private bool EndIfFeedDropped(Awaited awaited)
+    private bool EndIfFeedFailed(Awaited awaited)
     {
-        if (awaited.Feed is not { } id || _context.Session.View.Map!.Feeds.Find(id) is { IsCapturing: true })
+        FeedTable feeds = _context.Session.View.Map!.Feeds;
+        if (awaited.Feed is not { } id || feeds.Find(id) is { IsIntact: true })
             return false;
         End(default);
-        _context.Reply.Error(FeedStreamGuard.DroppedError(awaited.Key));
+        _context.Reply.Error(feeds.Find(id)?.FaultError ?? FeedStreamGuard.DroppedError(awaited.Key));
         return true;
     }
 

@@ -55,7 +55,7 @@ internal sealed class HeldCommit : IShardWork
     {
         _shard = shard;
         _request = request;
-        if (Enumerable.Range(0, _captures.Length).All(HasCurrentFeeds))
+        if (HasCurrentFeeds())
             shard.Commits.Commit(_proposal);
         else
             OnEnded(new BatchResult(BatchOutcome.Conflict, []));
@@ -79,11 +79,16 @@ internal sealed class HeldCommit : IShardWork
     }
 
     /// <summary>The replicas check the shard's map, so the entries must have been made for the feeds in it.</summary>
-    private bool HasCurrentFeeds(int index)
+    private bool HasCurrentFeeds()
     {
-        BatchEntry entry = _proposal.Keys[index].Entry;
-        RowCapture? current = RowCapture.Of(_shard.View.Map!.Feeds, entry.Keyspace, entry.Key);
-        return RowCapture.HaveSameFeeds(_captures[index], current);
+        for (int index = 0; index < _captures.Length; index++)
+        {
+            BatchEntry entry = _proposal.Keys[index].Entry;
+            RowCapture? current = RowCapture.Of(_shard.View.Map!.Feeds, entry.Keyspace, entry.Key);
+            if (!RowCapture.HaveSameFeeds(_captures[index], current))
+                return false;
+        }
+        return true;
     }
 
     private void OnEnded(BatchResult result)

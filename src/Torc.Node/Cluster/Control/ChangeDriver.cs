@@ -51,6 +51,8 @@ public static class ChangeDriver
     /// <param name="mayPutOff">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
     public static ClusterMap? Next(ClusterMap map, IReports reports, int copiesPerNodeMax, bool mayPutOff)
     {
+        if (FeedLoss.Next(map, reports) is { } broken)
+            return broken;
         if (Readmitted(map, reports) is { } readmitted)
             return readmitted;
         if (Raised(map, reports) is { } raised)

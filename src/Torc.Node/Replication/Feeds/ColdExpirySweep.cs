@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Feeds;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -9,19 +10,43 @@ namespace Torc.Node.Replication.Feeds;
 /// Finds the expired keys of feeds in the partitions that <see cref="ExpirySweep"/> skips because they are partly on
 /// disk. Other keys can wait there, because reads see them as expired anyway, but a consumer would never be told.
 /// </summary>
+/// <remarks>
+/// A scan notes the earliest expiry time of a covered key, and later writes lower it. The partition is not read again
+/// before that time.
+/// </remarks>
 internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 256;
 
+    /// <summary>A scan is repeated after this long anyway, because a record may have been unreadable.</summary>
+    private const int PauseMsMax = 3_600_000;
+
     private readonly Queue<(byte Keyspace, ushort Partition)> _places = new();
     private readonly HashSet<(byte Keyspace, ushort Partition)> _queued = [];
+    private readonly Dictionary<(byte Keyspace, ushort Partition), long> _dueMs = [];
+    private FeedTable _feeds = FeedTable.None; // the feeds that those times are for
     private ulong _from;
     private bool _isReading;
 
     public void Add(byte keyspace, ushort partition)
     {
-        if (HasFeeds(keyspace) && _queued.Add((keyspace, partition)))
-            _places.Enqueue((keyspace, partition));
+        if (_feeds != shard.View.Map!.Feeds)
+            _dueMs.Clear();
+        _feeds = shard.View.Map.Feeds;
+        (byte, ushort) place = (keyspace, partition);
+        if (!HasFeeds(keyspace) || _dueMs.GetValueOrDefault(place) > shard.Now.WallMs || !_queued.Add(place))
+            return;
+        _places.Enqueue(place);
+        _dueMs[place] = shard.Now.WallMs + PauseMsMax;
+        shard.Rows.ColdExpiries = this;
+    }
+
+    /// <summary>A row was stored or scanned. This does not use the store.</summary>
+    public void OnRow(in RecordKey key, in RowView row)
+    {
+        if (Expirations.MayCome(row) && _feeds.Covers(key.Keyspace, key.Key)
+            && _dueMs.TryGetValue((key.Keyspace, key.Partition), out long dueMs))
+            _dueMs[(key.Keyspace, key.Partition)] = Math.Min(dueMs, Expirations.EarliestMs(row));
     }
 
     public void OnTick()
@@ -49,9 +74,12 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
 
     public void Visit(in RecordView record)
     {
-        byte keyspace = _places.Peek().Keyspace;
-        if (shard.View.Map!.Feeds.Covers(keyspace, record.Key) && ExpirySweep.TryReadExpiring(record, out RowView row)
-            && Expirations.Find(row, shard.Now.WallMs) is { IsNone: false } parts)
+        (byte keyspace, ushort partition) = _places.Peek();
+        if (!shard.View.Map!.Feeds.Covers(keyspace, record.Key)
+            || !ExpirySweep.TryReadExpiring(record, out RowView row))
+            return;
+        OnRow(new RecordKey(keyspace, partition, record.Hash, record.Key), row);
+        if (Expirations.Find(row, shard.Now.WallMs) is { IsNone: false } parts)
             sweep.DeleteCovered(keyspace, record.Key.ToArray(), parts);
     }
 

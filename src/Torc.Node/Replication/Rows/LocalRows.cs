@@ -24,6 +24,7 @@ using Torc.Core.Repair;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Repair;
 using Torc.Storage;
@@ -54,6 +55,9 @@ internal sealed class LocalRows(
     public required ConflictDetector Conflicts { private get; init; }
 
     public required OutboxTracker Outboxes { get; init; }
+
+    /// <summary>Null until a database with a feed has expiring keys on disk.</summary>
+    public ColdExpirySweep? ColdExpiries { private get; set; }
 
     public required WatchedWrites Watched { get; init; }
 
@@ -616,6 +620,7 @@ internal sealed class LocalRows(
                 Observers.OnStored(key, row, hasSameContent);
             if (key.Keyspace == KeyspaceSettings.OutboxId)
                 Outboxes.OnRow(key, row);
+            ColdExpiries?.OnRow(key, row);
             if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row
                 parted.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);

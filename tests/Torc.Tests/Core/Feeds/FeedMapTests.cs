@@ -17,6 +17,7 @@ public sealed class FeedMapTests
         MaxAgeSeconds = 5,
         MaxBytes = 6,
         StartMs = 7,
+        Fault = FeedFault.LostWrites,
     };
 
     private readonly ClusterMap _map = new LoopCluster(1, copies: 1)[0].Node.View.Map!;
@@ -27,7 +28,7 @@ public sealed class FeedMapTests
         byte[] bytes = Encode(FeedSteps.RecordSnapshot(FeedSteps.Add(_map, Feed), id: 2, partitions: 4));
 
         Convert.ToHexString(bytes).ShouldEndWith("0000000000000000" + "0200000000000000" + "0100000066" + "0202"
-            + "0100000070" + "0103000201" + "0500000000000000" + "0600000000000000" + "0700000000000000" + "0400");
+            + "0100000070" + "0103000201" + "0500000000000000" + "0600000000000000" + "0700000000000000" + "040001");
         ClusterMap.TryDecode(bytes, out ClusterMap? decoded).ShouldBeTrue();
         Encode(decoded).ShouldBe(bytes);
         ClusterMap.TryDecode([ClusterLevel.Feeds - 1, .. bytes[1..]], out _).ShouldBeFalse();

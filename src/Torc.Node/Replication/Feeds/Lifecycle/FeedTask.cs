@@ -11,6 +11,9 @@ internal abstract class FeedTask(Shard shard, FeedDefinition feed)
 {
     private const int RetryMs = 100, WarningIntervalMs = 30_000;
 
+    /// <summary>A command that gets ERR so many times in a row is not just waiting for an outage to end.</summary>
+    private const int RefusalsMax = 20;
+
     private readonly ulong _epoch = shard.View.Map!.Epoch;
     private readonly Queue<(long DueMicros, Action Step)> _delayed = new();
     private long _nextWarningMicros = shard.Deadline(WarningIntervalMs);
@@ -41,22 +44,26 @@ internal abstract class FeedTask(Shard shard, FeedDefinition feed)
 
     protected abstract void Begin();
 
+    /// <summary>Returns true if the task continues without a command that cannot succeed.</summary>
+    protected virtual bool TrySkip(string command, byte[][] arguments, ReadOnlySpan<byte> reply) => false;
+
     protected static byte[] Number(ulong value) =>
         Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Runs a command, and repeats it after a pause for as long as it fails.</summary>
-    protected void Run(string command, byte[][] arguments, BackgroundReply onDone) =>
+    protected void Run(string command, byte[][] arguments, BackgroundReply onDone, int refusals = 0) =>
         shard.Background.Run(feed.Database, command, arguments, reply =>
         {
             if (IsCanceled)
                 return;
-            if (!ReplyReader.IsError(reply))
+            refusals = reply.StartsWith("-ERR "u8) ? refusals + 1 : 0;
+            if (!ReplyReader.IsError(reply) || (refusals >= RefusalsMax && TrySkip(command, arguments, reply)))
             {
                 onDone(reply);
                 return;
             }
             Warn(ReplyReader.ErrorText(reply).Text());
-            _delayed.Enqueue((shard.Deadline(RetryMs), () => Run(command, arguments, onDone)));
+            _delayed.Enqueue((shard.Deadline(RetryMs), () => Run(command, arguments, onDone, refusals)));
         });
 
     /// <summary>Runs <c>command key feed-id</c> on every stream, and passes on the greatest of the replies.</summary>

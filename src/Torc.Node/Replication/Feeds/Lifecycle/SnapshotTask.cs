@@ -1,4 +1,5 @@
 using Torc.Core.Feeds;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
@@ -21,6 +22,9 @@ internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
 
     protected override bool IsThrottled => _outboxes > OutboxesMax;
 
+    private FeedProgress Recorded =>
+        Progress ?? new FeedProgress(Feed.Id, Feed.State) { SnapshotPartitions = Feed.SnapshotPartitions };
+
     public override void OnTick()
     {
         _outboxes = 0;
@@ -38,10 +42,24 @@ internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
     protected override void OnWalked(int partitions)
     {
         bool isDue = Shard.Now.MonotonicMicros >= _nextCheckpointMicros
-            && partitions > (Progress?.SnapshotPartitions ?? Feed.SnapshotPartitions);
+            && partitions > Recorded.SnapshotPartitions;
         if (partitions < Shard.ClusterPartitionCount && !isDue)
             return;
         _nextCheckpointMicros = Shard.Deadline(CheckpointIntervalMs);
-        Progress = new FeedProgress(Feed.Id, Feed.State) { SnapshotPartitions = partitions };
+        Progress = Recorded with { SnapshotPartitions = partitions };
+    }
+
+    protected override bool TrySkip(string command, byte[][] arguments, ReadOnlySpan<byte> reply)
+    {
+        if (command != CaptureCommands.Snapshot)
+            return false;
+        if (!Recorded.HasSkippedKey)
+        {
+            string detail = $"feed {Feed.Name} is broken, because its snapshot cannot include a key whose name has "
+                + $"{arguments[0].Length} bytes: {ReplyReader.ErrorText(reply).Text()}";
+            Shard.Emit(new NodeEvent(NodeEventKind.FeedDelayed, Detail: detail));
+        }
+        Progress = Recorded with { HasSkippedKey = true };
+        return true;
     }
 }

@@ -164,17 +164,24 @@ public sealed class CaptureTests
     }
 
     [Fact]
-    public void Keys_that_are_only_on_disk_expire()
+    public void Keys_that_are_only_on_disk_expire_without_endless_scans()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 18 };
         var client = new FeedClient(new IndexedCluster(nodes: 1, partitions: 2, shards: 1, storage));
-        client.Run("SET k v EX 20");
+        client.Run("SET k v EX 20", "SET other{k} v EX 9000", "HSET k{k} f v", "HEXPIRE k{k} 30 FIELDS 1 f");
         client.Cluster.MakeCold(0, new SeededRandom(1), missChance: 1);
         for (int index = 0; index < 400; index++)
             client.Run($"SET filler{index} {new string('x', 4_000)}").ShouldBe("OK");
         client.Cluster.AddFeed("f", "k");
-        client.Cluster.Elapse(25_000);
-        client.ShouldRead("k expired none old=v");
+        client.Cluster.Elapse(5_000);
+        long scanned = client.Cluster.ShardOf(0).Store.ScannedTotal;
+        client.Cluster.Elapse(10_000);
+        client.Cluster.ShardOf(0).Store.ScannedTotal.ShouldBe(scanned);
+        client.Cluster.Elapse(20_000);
+        client.ShouldRead("k expired none old=v", "k{k} hexpired none old:f=v");
+        client.Run("SET k again EX 1");
+        client.Cluster.Elapse(3_000);
+        client.ShouldRead("k set string expires", "k expired none old=again");
     }
 
     [Fact]
