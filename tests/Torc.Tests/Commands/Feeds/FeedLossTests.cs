@@ -85,6 +85,24 @@ public sealed class FeedLossTests
             cluster.Await($"{Read} {position}").ShouldContain("k2", customMessage: position);
     }
 
+    [Theory]
+    [InlineData($"{Read} @")]
+    [InlineData($"XREAD BLOCK 20 STREAMS {StreamKey} @")]
+    [InlineData($"XREAD STREAMS other {StreamKey} 0 @")]
+    public void A_replica_that_has_missed_the_last_entry_reports_no_gap(string command)
+    {
+        LoopCluster cluster = new LoopCluster(3).WithFeed();
+        int stale = cluster[0].ReplicasOf(StreamKey).Last(static node => node != 0);
+        int[] others = [0, 3 - stale];
+        Array.ForEach(others, node => cluster.Cut(node, stale));
+        string position = Write(cluster, "k1");
+        position.ShouldNotBe(cluster.InfoField("start-id"));
+        Array.ForEach(others, node => cluster.Lose(node, stale));
+        Array.ForEach(others, node => cluster.Heal(node, stale));
+
+        cluster.Await(command.Replace("@", position, StringComparison.Ordinal), stale).ShouldBe("*-1");
+    }
+
     [Fact]
     public void A_key_that_no_entry_can_hold_breaks_the_feed_instead_of_stalling_its_snapshot()
     {
