@@ -7,7 +7,6 @@
 // The map depends only on the previous map and on who survives. Operators who ask two survivors at once therefore get
 // the same map, even when no voters decide it.
 
-using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
@@ -146,7 +145,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             draft.PartitionEpochs[partition] = draft.Epoch;
         }
         if (Partitions.Any(MayLoseWrites))
-            FeedSteps.RecordLostWrites(draft);
+            draft.Feeds = map.Feeds.WithLostWrites();
         string[] sites = [.. OtherLostDataCentres(), dataCentre];
         draft.Copies =
             ReplicationFactor.Of(map.Copies.ByDataCentre.Where(part => !sites.Contains(part.DataCentre)), out _)

@@ -42,16 +42,12 @@ public static class FeedSteps
     public static ClusterMap Break(ClusterMap map, ulong id, FeedFault fault) =>
         Replace(map, map.Feeds.Find(id)! with { Fault = fault }).ToMap();
 
-    /// <summary>Breaks all feeds, because any partition can hold their keys and outboxes.</summary>
     public static ClusterMap RecordLostWrites(ClusterMap map)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        RecordLostWrites(draft);
+        draft.Feeds = map.Feeds.WithLostWrites();
         return draft.ToMap();
     }
-
-    internal static void RecordLostWrites(ClusterMapDraft draft) => draft.Feeds = new FeedTable(
-        [.. draft.Feeds.All.Select(static feed => feed with { Fault = FeedFault.LostWrites })], draft.Feeds.RetiredMs);
 
     /// <summary>Removes a feed whose entry IDs had no later time than <paramref name="lastMs"/>.</summary>
     public static ClusterMap Remove(ClusterMap map, ulong id, long lastMs)

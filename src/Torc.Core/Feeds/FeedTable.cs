@@ -74,6 +74,10 @@ public sealed class FeedTable
         return null;
     }
 
+    /// <summary>Breaks all feeds, because any partition can hold their keys and outboxes.</summary>
+    internal FeedTable WithLostWrites() =>
+        new([.. All.Select(static feed => feed with { Fault = FeedFault.LostWrites })], RetiredMs);
+
     /// <summary>Returns why a database cannot be flushed, swapped or given another policy, or null if it can.</summary>
     /// <param name="database">The database's number, or null for all databases.</param>
     /// <param name="action">Completes "it cannot", for example "be flushed".</param>
