@@ -1,5 +1,6 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Paging;
 
 namespace Torc.Node.Replication.Chunks;
@@ -8,6 +9,10 @@ namespace Torc.Node.Replication.Chunks;
 /// Fetches the chunks of an incoming row that this replica lacks, within the <see cref="Repair.RepairBudget"/>.
 /// <see cref="ChunkedRows"/> starts it, and the row's write waits until it ends.
 /// </summary>
+/// <remarks>
+/// A key normally has one fetch at a time, and its other messages wait too. In an active-active database, local writes
+/// must not depend on another data center, so they bypass a remote fetch and get a local-only fetch beside it.
+/// </remarks>
 /// <param name="owner">The row's key.</param>
 /// <param name="parts">The row's chunks.</param>
 /// <param name="trees">The row's trees, if they have to be checked.</param>
@@ -17,7 +22,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
 {
     private const int AskedTogether = 8;
 
-    /// <summary>For so long after a part was not to be had, all that waits for parts of the key is refused.</summary>
+    /// <summary>How long rows are refused after a chunk could not be fetched.</summary>
     private const int RefusalMs = 200;
 
     /// <summary>A replica that refuses further writes of the key catches up with another, shorter fetch.</summary>
@@ -28,6 +33,32 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
 
     /// <summary>Whatever waits for the row need not look again yet.</summary>
     public bool IsTransferring => !IsOver && !_hasAll;
+
+    /// <summary>The key is in an active-active database, and this fetch has had to ask another data center.</summary>
+    public bool IsRemote { get; private set; }
+
+    /// <summary>It runs beside a remote fetch, and asks only this data center.</summary>
+    public bool IsLocalOnly { get; init; }
+
+    private bool IsActiveActive => ActiveActiveRules.Apply(Shard.View.Map!, owner.Key.Keyspace);
+
+    /// <summary>Whether a peer's messages about the key wait for this fetch.</summary>
+    public bool Delays(ushort sender) => !IsRemote || IsInOtherSite(sender);
+
+    public override bool MayWaitFor(ushort peer) => IsRemote || !IsInOtherSite(peer);
+
+    public override IEnumerable<ushort> SourcesFor(ChunkOwner key)
+    {
+        ILookup<bool, ushort> byIsRemote = ChunkCall.NodesOf(key).ToLookup(IsInOtherSite);
+        foreach (ushort peer in byIsRemote[false])
+            yield return peer;
+        if (IsLocalOnly || !byIsRemote.Contains(true))
+            yield break;
+        IsRemote = true;
+        // A local peer may have received the chunks while this fetch was waiting for a data center that is cut off.
+        foreach (ushort peer in byIsRemote[true].Concat(byIsRemote[false]))
+            yield return peer;
+    }
 
     /// <summary>Counts a write that waits for this fetch. Returns false if too many bytes are waiting already.</summary>
     public bool TryAddWaiter(int bytes)
@@ -48,7 +79,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
                 yield return wait;
             if (lacking.All(owner.Chunks.ContainsKey))
                 continue;
-            owner.UnfetchedUntilMicros = Shard.Deadline(RefusalMs);
+            Refuse(lacking.First(part => !owner.Chunks.ContainsKey(part)), null);
             yield break;
         }
         var fetch = new TreeFetch(this, owner, remindsPeers: true);
@@ -56,7 +87,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
             yield return wait;
         if (fetch.Missing is not null)
         {
-            owner.UnfetchedUntilMicros = Shard.Deadline(RefusalMs);
+            Refuse(null, trees);
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedMs(Shard)); // the next try needs most nodes
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
@@ -67,5 +98,13 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
         _hasAll = true;
         owner.OnArrived();
         yield return PendingIoWait.Later; // it ends when what waited for it goes on, so that no later message comes in between
+    }
+
+    private bool IsInOtherSite(ushort peer) => IsActiveActive && Shard.IsRemote(Shard.View.Map!, peer);
+
+    private void Refuse(ChunkId? missingChunk, TreeRoots? incompleteTrees)
+    {
+        if (!IsLocalOnly)
+            owner.Refusal = new FetchRefusal(Shard.Deadline(RefusalMs), !IsActiveActive, missingChunk, incompleteTrees);
     }
 }

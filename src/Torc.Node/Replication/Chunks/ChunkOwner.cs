@@ -53,8 +53,8 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <summary>Until then somebody reads parts that the row does not have any more.</summary>
     public long ReadUntilMicros { get; set; }
 
-    /// <summary>Until then no other node is asked for parts: none had what was asked for last.</summary>
-    public long UnfetchedUntilMicros { get; set; }
+    /// <summary>The result of the last <see cref="ChunkFetch"/> that failed.</summary>
+    public FetchRefusal? Refusal { get; set; }
 
     /// <summary>A request whose deadline is before this time may have waited for the row's disk I/O.</summary>
     public long ExplainsDelaysUntilMicros { get; private set; }
@@ -88,6 +88,16 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     {
         _tasks.RemoveAll(static errand => errand.IsOver);
         return _tasks.Exists(static errand => errand is T);
+    }
+
+    public ChunkFetch? FetchThatDelays(ushort sender)
+    {
+        foreach (PendingIo task in _tasks)
+        {
+            if (task is ChunkFetch { IsOver: false } fetch && fetch.Delays(sender))
+                return fetch;
+        }
+        return null;
     }
 
     /// <summary>A load or a fetch has succeeded.</summary>

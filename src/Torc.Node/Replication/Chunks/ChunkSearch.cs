@@ -23,7 +23,7 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     /// <summary>The second half of <see cref="Run"/>.</summary>
     public IEnumerable<PendingIoWait> AskOthers(bool keeps)
     {
-        foreach (ushort node in Found.Contains(null) ? ChunkCall.NodesOf(store.Owner) : [])
+        foreach (ushort node in Found.Contains(null) ? task.SourcesFor(store.Owner) : [])
         {
             ChunkCall?[] calls = [.. ids.Select((id, index) => Found[index] is null ? Ask(node, id) : null)];
             while (Array.Exists(calls, static call => call is { IsOver: false }))
@@ -41,6 +41,8 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
                     yield return wait;
                 }
             }
+            if (!Found.Contains(null))
+                yield break;
         }
     }
 

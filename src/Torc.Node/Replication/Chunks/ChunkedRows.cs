@@ -112,8 +112,14 @@ internal sealed class ChunkedRows(Shard shard)
     public bool HasDelayed(in RecordKey key, long deadlineMicros) =>
         deadlineMicros <= Find(key)?.ExplainsDelaysUntilMicros;
 
-    public bool IsFetching(in RecordKey key) => Find(key) is { } owner && owner.Runs<ChunkFetch>();
+    /// <summary>Whether the key has a fetch for which the sender's messages wait.</summary>
+    public bool IsFetching(in RecordKey key, ushort sender) => Find(key)?.FetchThatDelays(sender) is not null;
 
+    /// <summary>That fetch, unless it already has every chunk.</summary>
+    public ChunkFetch? TransferOf(in RecordKey key, ushort sender) =>
+        Find(key)?.FetchThatDelays(sender) is { IsTransferring: true } fetch ? fetch : null;
+
+    /// <summary>The key's oldest fetch that still lacks chunks.</summary>
     public ChunkFetch? TransferOf(in RecordKey key) =>
         Find(key)?.Tasks.OfType<ChunkFetch>().FirstOrDefault(static fetch => fetch.IsTransferring);
 
@@ -156,10 +162,15 @@ internal sealed class ChunkedRows(Shard shard)
             owner.Use(parts);
             return ApplyOutcome.Applied;
         }
-        if (shard.Now.MonotonicMicros < owner.UnfetchedUntilMicros)
+        if (owner.Refusal?.Covers(parts, shard.Now) == true)
             return Shortage ?? ApplyOutcome.LacksBase;
-        if (!owner.Runs<ChunkFetch>())
-            owner.Start(new ChunkFetch(owner, [.. parts.All], hasTrees ? null : parts.Trees, current));
+        if (owner.FetchThatDelays(shard.View.Self) is null)
+        {
+            owner.Start(new ChunkFetch(owner, [.. parts.All], hasTrees ? null : parts.Trees, current)
+            {
+                IsLocalOnly = owner.Runs<ChunkFetch>(),
+            });
+        }
         return ApplyOutcome.Stalled;
     }
 

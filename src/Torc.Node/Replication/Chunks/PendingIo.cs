@@ -76,5 +76,11 @@ internal abstract class PendingIo(Shard shard) : IResumable
         }
     }
 
+    /// <summary>The peers that a <see cref="ChunkSearch"/> asks, in order, until it has every chunk.</summary>
+    public virtual IEnumerable<ushort> SourcesFor(ChunkOwner key) => ChunkCall.NodesOf(key);
+
+    /// <summary>Whether the task may wait for a peer from which it needs no chunk right now.</summary>
+    public virtual bool MayWaitFor(ushort peer) => true;
+
     protected abstract IEnumerable<PendingIoWait> Run();
 }

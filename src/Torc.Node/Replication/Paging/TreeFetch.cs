@@ -94,7 +94,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
         if (Shard.Now.MonotonicMicros < _nextReminderMicros)
             yield break;
         _nextReminderMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
-        ChunkCall[] calls = [.. ChunkCall.NodesOf(owner).TakeWhile(_ => !Shard.Operations.IsFull)
+        ChunkCall[] calls = [.. ChunkCall.NodesOf(owner).Where(task.MayWaitFor).TakeWhile(_ => !Shard.Operations.IsFull)
             .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;

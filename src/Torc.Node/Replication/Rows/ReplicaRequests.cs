@@ -263,7 +263,9 @@ internal sealed class ReplicaRequests(Shard shard)
     /// Parks a message behind a row that is waiting for its chunks. Otherwise the replica would never catch up with a
     /// row that changes constantly.
     /// </summary>
-    private bool TryWaitForChunks(ushort from, in PeerMessage message, in RecordKey key) => shard.Chunks.IsFetching(key) && Parked < shard.Options.ParkedMessagesMax / 2 && TryPark(from, message, null);
+    private bool TryWaitForChunks(ushort from, in PeerMessage message, in RecordKey key) =>
+        shard.Chunks.IsFetching(key, from) && Parked < shard.Options.ParkedMessagesMax / 2
+        && TryPark(from, message, null);
 
     /// <summary>
     /// Asks for the entire row. A large row is also requested separately, because the write may have reached its quorum
@@ -274,7 +276,7 @@ internal sealed class ReplicaRequests(Shard shard)
     {
         Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, here));
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
-        if (!edit.IsLarge || shard.Chunks.IsFetching(key))
+        if (!edit.IsLarge || shard.Chunks.IsFetching(key, from))
             return;
         if (shard.Now.MonotonicMicros >= _wantsFromMicros)
         {
@@ -557,7 +559,7 @@ internal sealed class ReplicaRequests(Shard shard)
     public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold)
     {
         ChunkFetch? transfer = cold is null && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit
-            && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key) : null;
+            && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key, from) : null;
         if (Parked >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
         Parked++;

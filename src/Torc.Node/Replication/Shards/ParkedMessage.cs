@@ -25,7 +25,7 @@ internal sealed class ParkedMessage(Shard shard, ushort from, in PeerMessage mes
 
     public void Resume(ColdRead? finished)
     {
-        if (Transfer is { IsTransferring: true })
+        if (Transfer is { IsTransferring: true } && Transfer.Delays(from))
         {
             shard.Park(this, null);
             return;
