@@ -21,7 +21,7 @@ internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
     {
         if (!ReplyReader.IsError(reply))
         {
-            step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply, _lookup!.IsLocal));
+            step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply));
         }
         else if (!_lookup!.TryAgain(context, reply))
         {

@@ -24,9 +24,6 @@ public sealed class ScriptCache
     /// <summary>As they were when they were last read from the store.</summary>
     internal FunctionTable Functions { get; set; } = FunctionTable.Empty;
 
-    /// <summary>The same without local reads, which must not bring old code back for clients at QUORUM.</summary>
-    internal FunctionTable QuorumFunctions { get; set; } = FunctionTable.Empty;
-
     internal RunningScripts Running { get; } = new();
 
     public int Count => _scripts.Count;

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Torc.Core.Replication;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -41,8 +40,10 @@ internal sealed class ScriptCall
     /// <summary>The name of a script as EVALSHA gives it.</summary>
     public static string HashOf(ReadOnlySpan<byte> argument) => argument.Text().ToLowerInvariant();
 
-    /// <summary>Finds what is called among what this node knows. False: the error is written.</summary>
-    public static bool TryFind(Session session, Request call, ByteWriter reply, [NotNullWhen(true)] out ScriptCall? found)
+    /// <summary>Finds the code in the given libraries or the node's cache. Otherwise it writes the error.</summary>
+    public static bool TryFind(
+        Session session, Request call, ByteWriter reply, [NotNullWhen(true)] out ScriptCall? found,
+        FunctionTable? functions = null)
     {
         found = null;
         bool isReadOnly = call.Spec.Name.EndsWith("_ro", StringComparison.Ordinal);
@@ -50,7 +51,7 @@ internal sealed class ScriptCall
         ReadOnlySpan<byte> name = call.Arguments[1];
         if (IsOfFunction(call.Spec))
         {
-            FunctionTable functions = Levels.IsLocal(call.ReadLevel) ? cache.Functions : cache.QuorumFunctions;
+            functions ??= cache.Functions;
             if (!functions.TryFind(name.Text(), out FunctionLibrary? library, out ScriptFunction? function))
             {
                 reply.Error("ERR Function not found"u8);

@@ -1,4 +1,5 @@
 using Torc.Node;
+using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
@@ -8,14 +9,21 @@ using Torc.Scripts;
 namespace Torc.Commands.Scripts;
 
 /// <summary>Lets the engine inspect a call of EVAL, EVALSHA or FCALL, and run it inside a transaction.</summary>
-internal sealed class ScriptCommand : IScriptCommand
+/// <param name="functions">The libraries to use, or null for those in the node's cache.</param>
+internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
 {
-    public static ScriptCommand Instance { get; } = new();
+    public static ScriptCommand Instance { get; } = new(null);
+
+    public IScriptLoader? Load(PlanContext context, IEnumerable<Request> commands)
+    {
+        Request[] calls = [.. commands.Where(command => ScriptLoader.IsNeededFor(context, command))];
+        return calls.Length == 0 ? null : new ScriptLoader(context, calls);
+    }
 
     public bool MayWrite(Session session, Request call)
     {
         using var ignored = new ByteWriter();
-        return !ScriptCall.TryFind(session, call, ignored, out ScriptCall? found) || !found.IsReadOnly;
+        return !ScriptCall.TryFind(session, call, ignored, out ScriptCall? found, functions) || !found.IsReadOnly;
     }
 
     public bool IsPortable(Session session, Request call)
@@ -44,7 +52,7 @@ internal sealed class ScriptCommand : IScriptCommand
 
     public ISuspendedScript? RunInTransaction(TransactionExecutor commands, Request call, int seed, ByteWriter reply)
     {
-        if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script))
+        if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script, functions))
             return null;
         var run = new QueuedScript(commands, call, script, seed);
         if (!run.Start(reply))

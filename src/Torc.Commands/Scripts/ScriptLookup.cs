@@ -29,7 +29,7 @@ internal sealed class ScriptLookup
         Issue(context, isLocal ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum);
     }
 
-    public bool IsLocal => _level == ConsistencyLevel.LocalQuorum;
+    private bool IsLocal => _level == ConsistencyLevel.LocalQuorum;
 
     /// <summary>Returns true if the reply is an error and the read was issued again.</summary>
     public bool TryAgain(PlanContext context, ReadOnlySpan<byte> reply)

@@ -23,7 +23,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private LockRenewal? _renewal;
     private long _cpuNanos; // of the current run
     private int _turnPart = -1;
-    private ScriptLookup? _lookup; // until it is answered
+    private ScriptLoader? _loader;
     private long _startedMicros;
     private int? _seed; // the same for all runs
     private RunningScript? _running;
@@ -42,16 +42,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _unit.Begin();
             return;
         }
-        Request call = context.Call;
-        if (ScriptCall.IsOfFunction(call.Spec))
-        {
-            _lookup = new ScriptLookup(context, InternalCommands.Row, ScriptStore.Functions);
-            return;
-        }
-        bool isByHash = call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
-        if (isByHash && !Cache.TryFind(call.Arguments[1], out _))
-            _lookup = new ScriptLookup(
-                context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(ScriptCall.HashOf(call.Arguments[1])));
+        if (ScriptLoader.IsNeededFor(context, context.Call))
+            _loader = new ScriptLoader(context, context.Call);
         else
             Begin();
     }
@@ -67,12 +59,9 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_lookup is { } lookup)
+        if (_loader is { IsWaiting: true })
         {
-            if (lookup.TryAgain(context, reply))
-                return;
-            _lookup = null;
-            OnLooked(reply, lookup.IsLocal);
+            OnLoaderReply(_loader, part, reply);
         }
         else if (part == _turnPart)
         {
@@ -159,24 +148,22 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         return null;
     }
 
-    private void OnLooked(ReadOnlySpan<byte> reply, bool isLocal)
+    private void OnLoaderReply(ScriptLoader loader, int part, ReadOnlySpan<byte> reply)
     {
-        if (ReplyReader.IsError(reply))
+        if (!loader.TryAccept(part, reply))
         {
             _context.Reply.Write(reply);
             Finish();
-            return;
         }
-        if (ScriptCall.IsOfFunction(_context.Call.Spec))
-            ScriptStore.TakeFunctions(Cache, reply, isLocal);
-        else if (!ReplyReader.IsNull(reply) && Torc.Scripts.CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out Torc.Scripts.CompiledScript? script, out _))
-            Cache.Add(script);
-        Begin();
+        else if (!loader.IsWaiting)
+        {
+            Begin();
+        }
     }
 
     /// <summary>Creates the transaction, or writes the error and returns null.</summary>
     private Transaction? FindScript() =>
-        _unit = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script)
+        _unit = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script, _loader?.Functions)
             ? new Transaction(_context, this) { UsesKeysOfCall = true }
             : null;
 

@@ -47,15 +47,13 @@ internal static class ScriptStore
     }
 
     /// <summary>Takes what <see cref="InternalCommands.Row"/> answered of the functions into the node's cache.</summary>
-    public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply, bool isLocal = false)
+    public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
     {
         MovedRow? row = MovedRow.From(reply);
         Version version = row?.Version ?? Version.None;
         FunctionTable functions = cache.Functions;
         if (functions.Version != version)
             cache.Functions = functions = FunctionTable.Read(version, row is null ? default : row.Value, functions);
-        if (!isLocal && cache.QuorumFunctions != functions)
-            cache.QuorumFunctions = functions;
         return functions;
     }
 

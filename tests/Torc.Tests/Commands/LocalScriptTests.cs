@@ -58,7 +58,7 @@ public sealed class LocalScriptTests
     [Fact]
     public void A_local_read_does_not_bring_old_code_back_for_a_transaction_at_quorum()
     {
-        ScriptStore.TakeFunctions(_cluster[1].Node.Scripts, "$-1\r\n"u8, isLocal: true).Libraries.ShouldBeEmpty();
+        ScriptStore.TakeFunctions(_cluster[1].Node.Scripts, "$-1\r\n"u8).Libraries.ShouldBeEmpty();
         ReadAt(1, "QUORUM");
 
         _cluster[1].CallTogether("MULTI", "FCALL get 0", "EXEC").ShouldBe("+OK +QUEUED *1 :1");

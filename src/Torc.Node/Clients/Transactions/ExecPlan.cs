@@ -30,6 +30,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         /// <summary>A database-wide command runs outside any transaction.</summary>
         Alone,
 
+        /// <summary>The scripts and functions that the next transaction calls are being read.</summary>
+        LoadingScripts,
+
         InTransaction,
     }
 
@@ -42,6 +45,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private TransactionExecutor _executor = null!;
     private ExternalCommands? _external;
     private ISuspendedScript? _script;
+    private IScriptLoader? _loader; // of the current transaction, if it needs one
     private Dictionary<int, byte[]>? _preparedReplies; // by position in the queue
     private Dictionary<int, int>? _published; // requests to the broker, and where their replies belong
     private SortedDictionary<(int At, int Part), byte[]>? _answers; // several may belong to one place
@@ -105,7 +109,11 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             Advance();
             return;
         }
-        if (_external is { IsWaiting: true })
+        if (_phase == Phase.LoadingScripts)
+        {
+            OnLoaderReply(part, reply);
+        }
+        else if (_external is { IsWaiting: true })
         {
             _external.OnReply(part, reply);
             if (!_external.IsWaiting)
@@ -159,7 +167,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         EndTransaction();
     }
 
-    void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error) => FailTransaction(error);
+
+    private void FailTransaction(ReadOnlySpan<byte> error)
     {
         if (_next == 0)
         {
@@ -205,7 +215,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         for (int i = _next; i < _end; i++)
         {
             Request request = _queued.Commands[i];
-            if (request.Spec.IsWrite || request.Spec.Script?.MayWrite(_context.Session, request) == true)
+            if (request.Spec.IsWrite || ScriptOf(request)?.MayWrite(_context.Session, request) == true)
                 return true;
         }
         return false;
@@ -237,12 +247,42 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _end = _queued.EndOfTransaction(_next);
             if (_end > _next || MustCheckWatch())
             {
-                BeginTransaction();
+                _loader = LoadScripts();
+                if (_loader is null)
+                    BeginTransaction();
+                else
+                    _phase = Phase.LoadingScripts;
                 return;
             }
             RunAlone(Bind(_next++));
         }
     }
+
+    private IScriptLoader? LoadScripts()
+    {
+        for (int i = _next; i < _end; i++)
+        {
+            if (_queued.Commands[i].Spec.Script is { } script)
+                return script.Load(_context, _queued.Commands.Take(i.._end));
+        }
+        return null;
+    }
+
+    private void OnLoaderReply(int part, ReadOnlySpan<byte> reply)
+    {
+        if (!_loader!.TryAccept(part, reply))
+        {
+            FailTransaction(ReplyReader.ErrorText(reply));
+        }
+        else if (!_loader.IsWaiting)
+        {
+            _context.RefreshMapping();
+            BeginTransaction();
+        }
+    }
+
+    private IScriptCommand? ScriptOf(Request request) =>
+        request.Spec.Script is { } script ? _loader?.Command ?? script : null;
 
     private void OnExternalDone()
     {
@@ -324,7 +364,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     /// <summary>Returns false if the command has to wait.</summary>
     private bool TryRun(Request request)
     {
-        if (request.Spec.Script is { } script)
+        if (ScriptOf(request) is { } script)
         {
             _script = script.RunInTransaction(_executor, request, _seed + _position, _context.Reply);
             return _script is null || TryRunExternal();

@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -7,6 +8,9 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>The operations that the engine needs from a command that runs a script or a function.</summary>
 internal interface IScriptCommand
 {
+    /// <summary>Starts to read the code that some commands call. Returns null if the node's cache is enough.</summary>
+    IScriptLoader? Load(PlanContext context, IEnumerable<Request> commands);
+
     /// <summary>Returns false only if this node knows that the script changes nothing.</summary>
     bool MayWrite(Session session, Request call);
 
