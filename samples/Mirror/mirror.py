@@ -45,6 +45,8 @@ def apply(torc: Any, sql: Any, table: str, entry: dict[str, str]) -> None:
 def follow(torc: Any, postgres: Any, feed: str) -> None:
     reply = torc.execute_command("TORC.FEED", "INFO", feed)
     info = dict(zip(reply[::2], reply[1::2]))
+    if not info["streams"]:
+        sys.exit(f"The feed is {info['state']}.")
     if info["values"] not in ("new", "both") or info["db"] != torc.get_connection_kwargs().get("db", 0):
         sys.exit(f"The feed needs --values new, and the Redis URLs must end with /{info['db']}.")
     streams = [f"__feed__:{feed}:{index}" for index in range(len(info["streams"]))]

@@ -11,7 +11,7 @@ namespace Torc.SystemTests.Feeds;
 [Trait(Nightly.Trait, Nightly.Feeds)]
 public sealed class MirrorTests
 {
-    private const int WritesPerPhase = 400;
+    private const int WritesPerPhase = 300;
 
     /// <summary>The load never changes half of the numbered keys, so only the snapshot has them.</summary>
     private static readonly string[] Keys =
@@ -36,9 +36,9 @@ public sealed class MirrorTests
         foreach (TorcNode victim in cluster.Nodes)
         {
             using TorcProcess killedMirror = StartMirror(postgres, cluster);
-            WaitForProgress(load, follower);
+            WaitForProgress(load, follower, postgres);
             victim.Kill();
-            WaitForProgress(load, follower);
+            WaitForProgress(load, follower, postgres);
             victim.Restart();
             killedMirror.HasExited.ShouldBeFalse(killedMirror.Errors);
         }
@@ -71,11 +71,15 @@ public sealed class MirrorTests
         client.Text("HSET", HashLoad.Large, "too large for an entry", new string('x', 300_000)).ShouldBe("1");
     }
 
-    private static void WaitForProgress(HashLoad load, TorcProcess follower)
+    private static void WaitForProgress(HashLoad load, TorcProcess follower, PostgresServer postgres)
     {
         load.WaitForWrites(WritesPerPhase);
         int printed = follower.Output.Length;
         Wait.Until("more entries", () => follower.Output.Length > printed, details: () => follower.Errors);
+        Wait.Until("the tables", () => Query(postgres, "SELECT tablename FROM pg_tables").Contains("feed_positions"));
+        const string Positions = "SELECT id FROM feed_positions";
+        HashSet<string> before = Query(postgres, Positions);
+        Wait.Until("the mirror to advance", () => !Query(postgres, Positions).SetEquals(before));
     }
 
     private static TorcProcess StartMirror(PostgresServer postgres, TorcCluster cluster) => TorcProcess.StartOther(
@@ -92,17 +96,19 @@ public sealed class MirrorTests
         return hash.Items.Chunk(2).Select(field => $"{key} {field[0].Text} {field[1].Text}");
     }
 
-    private static HashSet<string> FieldsIn(PostgresServer postgres)
+    private static HashSet<string> FieldsIn(PostgresServer postgres) => Query(postgres,
+        "SELECT concat_ws(' ', users.key, f.key, f.value) FROM users LEFT JOIN jsonb_each_text(fields) f ON true");
+
+    private static HashSet<string> Query(PostgresServer postgres, string sql)
     {
         using var source = NpgsqlDataSource.Create(
             $"Host=127.0.0.1;Port={postgres.Port};Username={PostgresServer.User};Database=postgres");
-        using NpgsqlCommand query = source.CreateCommand(
-            "SELECT concat_ws(' ', users.key, f.key, f.value) FROM users LEFT JOIN jsonb_each_text(fields) f ON true");
+        using NpgsqlCommand query = source.CreateCommand(sql);
         using NpgsqlDataReader rows = query.ExecuteReader();
-        HashSet<string> fields = [];
+        HashSet<string> values = [];
         while (rows.Read())
-            fields.Add(rows.GetString(0));
-        return fields;
+            values.Add(rows.GetString(0));
+        return values;
     }
 
     private static int[] CountsIn(string lines) =>
