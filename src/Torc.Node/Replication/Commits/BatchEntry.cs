@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -95,7 +96,11 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         RowView made = IsFor(row) ? ResultOn(row) : View();
         bool addsKey = made.HasValue && !row.HasValue;
         bool grows = addsKey || (made.HasValue && (shard.IsPersistent || made.ValueLength > row.ValueLength));
-        need = new SpaceNeed(BytesOf(shard, row, made), grows, addsKey);
+        int bytes = BytesOf(shard, row, made);
+        long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (made.HasValue ? made.ValueLength : 0);
+        need = Keyspace == FeedKeys.OutboxKeyspace
+            ? new SpaceNeed(bytes, Grows: false, addsKey) { OutboxBytes = grows ? bytes : 0 }
+            : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = freedBytes };
         return made.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),

@@ -76,7 +76,7 @@ internal sealed class PreparedLog(Shard shard)
         // The first part checks that the others fit too, so that a batch that is too large does not fill the disk.
         bool isFirst = part.OtherBytes > 0 && shard.IsPersistent && part.Batch != _lastSplitBatch;
         long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherBytes : 0);
-        PutOutcome outcome = shard.Store.Space.Admit(bytes, need.Grows, need.AddsKey);
+        PutOutcome outcome = shard.Store.Space.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
         if (isFirst && outcome == PutOutcome.Done)
             _lastSplitBatch = part.Batch;
         if (outcome != PutOutcome.Done || !shard.IsPersistent)
