@@ -8,12 +8,16 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Feeds;
 
-/// <summary>TORC.FEED CREATE. It first checks that no ordinary key has the name of one of the streams.</summary>
+/// <summary>
+/// TORC.FEED CREATE. It first checks that no ordinary key has the name of one of the streams. That includes the other
+/// databases, because <see cref="FeedStreamGuard"/> would make such a key read-only there too.
+/// </summary>
 internal sealed class CreateFeedPlan : FeedChangePlan
 {
     private FeedDefinition _feed = null!;
     private ulong _startEpoch;
     private int _uncheckedKeys;
+    private byte _checkedDatabase;
 
     protected override string TimeoutError =>
         $"TIMEOUT feed {_feed.Name} is still starting, which needs every node; check the nodes with torc status, and "
@@ -33,13 +37,7 @@ internal sealed class CreateFeedPlan : FeedChangePlan
                 + "remove the node, then create the feed");
             return;
         }
-        for (; _uncheckedKeys < _feed.Streams; _uncheckedKeys++)
-        {
-            Request request = context.NewRequest(InternalCommands.Head);
-            request.ReadLevel = ConsistencyLevel.Quorum;
-            request.Arguments.Add(FeedKeys.StreamKey(_feed, _uncheckedKeys));
-            context.Issue(request);
-        }
+        CheckKeys(context);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -54,12 +52,16 @@ internal sealed class CreateFeedPlan : FeedChangePlan
         }
         else if (!ReplyReader.IsNull(reply))
         {
-            End(context, $"ERR the feed needs the key {FeedKeys.StreamKey(_feed, part).Text()}, which exists; choose "
-                + "another name for the feed");
+            string key = FeedKeys.StreamKey(_feed, part % _feed.Streams).Text();
+            End(context, $"ERR the feed needs the key {key}, which exists in database {_checkedDatabase}; rename or "
+                + "delete that key, or choose another name for the feed");
         }
         else if (--_uncheckedKeys == 0)
         {
-            Propose(context);
+            if (++_checkedDatabase < KeyspaceSettings.UserKeyspacesMax)
+                CheckKeys(context);
+            else
+                Propose(context);
         }
     }
 
@@ -96,6 +98,18 @@ internal sealed class CreateFeedPlan : FeedChangePlan
         FeedDefinition? feed = FindEqual(map);
         error = feed is null ? $"ERR feed {_feed.Name} was dropped while it was starting" : null;
         return feed is not { State: FeedState.Starting };
+    }
+
+    private void CheckKeys(PlanContext context)
+    {
+        for (; _uncheckedKeys < _feed.Streams; _uncheckedKeys++)
+        {
+            Request request = context.NewRequest(InternalCommands.Head);
+            request.Keyspace = _checkedDatabase;
+            request.ReadLevel = ConsistencyLevel.Quorum;
+            request.Arguments.Add(FeedKeys.StreamKey(_feed, _uncheckedKeys));
+            context.Issue(request);
+        }
     }
 
     private FeedDefinition? FindEqual(ClusterMap map) =>

@@ -66,7 +66,7 @@ public static class FeedOptions
         {
             case "PREFIX":
                 feed = feed with { Prefix = value.ToArray() };
-                return value.Length <= FeedDefinition.PrefixBytesMax && !FeedKeys.IsReserved(value) ? null
+                return value.Length <= FeedDefinition.PrefixBytesMax && !value.StartsWith(FeedKeys.StreamPrefix) ? null
                     : $"at most {FeedDefinition.PrefixBytesMax} bytes long, and cannot begin with __feed__:";
             case "VALUES":
                 bool isKnown = Enum.TryParse(value.Text(), ignoreCase: true, out FeedValues values);

@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.Text;
+
 namespace Torc.Core.Feeds;
 
 /// <summary>Which values the entries of a feed contain. The numbers are stored in the cluster map.</summary>
@@ -51,6 +54,9 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     public const long DefaultMaxBytes = 1L << 30;
     public const long MaxAgeSecondsMax = 100 * 365 * DefaultMaxAgeSeconds;
 
+    private static readonly SearchValues<byte> NameBytes =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."u8);
+
     public FeedState State { get; init; } = FeedState.Starting;
 
     /// <summary>A feed with a fault is broken: it keeps recording, but consumers get an error.</summary>
@@ -96,8 +102,10 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     public string ValuesName => Values.ToString().ToLowerInvariant();
 
     /// <summary>Names have no colons or braces, so that stream keys can be parsed and have no hash tag.</summary>
-    public static bool IsValidName(string name) => name.Length is > 0 and <= NameLengthMax
-        && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
+    public static bool IsValidName(ReadOnlySpan<byte> name) =>
+        name.Length is > 0 and <= NameLengthMax && !name.ContainsAnyExcept(NameBytes);
+
+    public static bool IsValidName(string name) => IsValidName(Encoding.UTF8.GetBytes(name));
 
     /// <summary>Whether a write of the key must be captured for this feed.</summary>
     public bool Covers(byte place, ReadOnlySpan<byte> key) =>

@@ -26,8 +26,8 @@ public static class FeedKeys
 
     private static ushort[] TagsBySlot => field ??= FindTags();
 
-    /// <summary>Whether the key has the prefix of feed streams. No feed covers such a key.</summary>
-    public static bool IsReserved(ReadOnlySpan<byte> key) => key.StartsWith(StreamPrefix);
+    /// <summary>Whether a stream could have this key. No feed covers such a key.</summary>
+    public static bool IsReserved(ReadOnlySpan<byte> key) => TryParseStream(key, out _, out _);
 
     public static byte[] StreamKey(FeedDefinition feed, int index) => StreamKey(feed.Name, index);
 
@@ -43,13 +43,14 @@ public static class FeedKeys
     {
         name = default;
         index = 0;
-        int colon = IsReserved(key) ? key.LastIndexOf((byte)':') : -1;
+        int colon = key.StartsWith(StreamPrefix) ? key.LastIndexOf((byte)':') : -1;
         if (colon <= StreamPrefix.Length)
             return false;
         name = key[StreamPrefix.Length..colon];
         ReadOnlySpan<byte> digits = key[(colon + 1)..];
         return digits is not [(byte)'0', _, ..] && !digits.ContainsAnyExceptInRange((byte)'0', (byte)'9')
-            && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out index);
+            && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out index)
+            && index < FeedDefinition.StreamsMax && FeedDefinition.IsValidName(name);
     }
 
     public static byte[] OutboxKey(ulong feedId, ReadOnlySpan<byte> key)

@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
@@ -29,13 +30,14 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     /// <summary>Lists a database's keys in batches that are not empty, without the streams of change feeds.</summary>
     internal IEnumerable<byte[][]> Scan(int database)
     {
+        Dictionary<string, int> streamCounts = [];
         string cursor = "0";
         do
         {
             RespValue page = cluster.Require(database, "SCAN", cursor, "COUNT", BatchKeys);
             cursor = page.Items[0].Text;
-            byte[][] keys =
-                [.. page.Items[1].Items.Select(static key => key.Bytes.ToArray()).Where(key => !IsFeedStream(key))];
+            byte[][] keys = [.. page.Items[1].Items.Select(static key => key.Bytes.ToArray())
+                .Where(key => !IsFeedStream(key, streamCounts))];
             if (keys.Length > 0)
                 yield return keys;
         }
@@ -63,16 +65,23 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     internal Dictionary<string, byte[]> Functions() => cluster.Require(0, "FUNCTION", "LIST", "WITHCODE").Items
         .ToDictionary(static one => one["library_name"]!.Text, static one => one["library_code"]!.Bytes.ToArray());
 
-    private bool IsFeedStream(byte[] key)
+    private bool IsFeedStream(byte[] key, Dictionary<string, int> streamCounts)
     {
-        if (!FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out _))
+        if (!FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out int index))
             return false;
-        foreach (RespValue feed in cluster.Require(0, "TORC.FEED", "LIST").Items)
-        {
-            if (feed.Bytes.Span.SequenceEqual(name))
-                return true;
-        }
-        return false;
+        string feed = Encoding.ASCII.GetString(name);
+        if (!streamCounts.TryGetValue(feed, out int count))
+            streamCounts.Add(feed, count = CountStreams(feed));
+        return index < count;
+    }
+
+    private int CountStreams(string feed)
+    {
+        if (!cluster.Require(0, "TORC.FEED", "LIST").Items.Any(name => name.Text == feed))
+            return 0;
+        // A feed that is starting or being dropped lists no streams, although some may exist.
+        int count = cluster.Require(0, "TORC.FEED", "INFO", feed)["streams"]!.Items.Count;
+        return count > 0 ? count : FeedDefinition.StreamsMax;
     }
 
     private SavedValue? ReadLong(int database, byte[] key, Piece? first, PieceConsumer? consumer)
