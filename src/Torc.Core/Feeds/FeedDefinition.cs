@@ -53,6 +53,7 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     public const long DefaultMaxAgeSeconds = 24 * 60 * 60;
     public const long DefaultMaxBytes = 1L << 30;
     public const long MaxAgeSecondsMax = 100 * 365 * DefaultMaxAgeSeconds;
+    public const string BrokenStateName = "broken";
 
     private static readonly SearchValues<byte> NameBytes =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."u8);
@@ -89,7 +90,7 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     /// <summary>The streams exist, and every covered write gets an entry.</summary>
     public bool HasStreams => State is FeedState.Snapshot or FeedState.Active;
 
-    public string StateName => IsCapturing && !IsIntact ? "broken" : State.ToString().ToLowerInvariant();
+    public string StateName => IsCapturing && !IsIntact ? BrokenStateName : State.ToString().ToLowerInvariant();
 
     /// <summary>The error that consumers get if the feed is broken, or null.</summary>
     public string? FaultError => Fault == FeedFault.None ? null

@@ -194,6 +194,13 @@ groups:
           summary: "The archive of {{ $labels.job }} has a gap, so some points in time cannot be restored"
           description: Fix the cause that torc backup status reports, then take a backup.
 
+      - alert: TorcFeedBroken
+        expr: max by (job, feed) (torc_feed_broken) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Feed {{ $labels.feed }} may lack entries, so its consumers get errors"
+          description: Drop the feed, create it again with a snapshot, and resynchronize its consumers.
+
       - alert: TorcFeedConsumerBehind
         expr: max by (job, feed, group) (torc_feed_lag_seconds) > 300
         for: 10m

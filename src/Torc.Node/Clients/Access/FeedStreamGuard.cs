@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 
@@ -21,13 +22,23 @@ internal static class FeedStreamGuard
         int index = 0;
         foreach (int place in spec.Keys.Of(request.Arguments))
         {
-            if (feeds.OwnerOfStream(request.Arguments[place]) is { } feed && session.Background is null
-                && !spec.ChangesOnlyGroups && needs.Of(index, request.Arguments, 0) != KeyRights.Read)
-            {
-                return $"ERR '{spec.Name}' cannot change '{request.Arguments[place].Text()}', which belongs to a feed; "
-                    + $"to delete it, use TORC.FEED DROP {feed.Name}";
-            }
+            ReadOnlySpan<byte> key = request.Arguments[place];
+            if (FeedKeys.IsReserved(key) && session.Background is null && !spec.ChangesOnlyGroups
+                && needs.Of(index, request.Arguments, 0) != KeyRights.Read && WhyReadOnly(feeds, key) is { } reason)
+                return $"ERR '{spec.Name}' cannot change '{key.Text()}', {reason}";
             index++;
+        }
+        return null;
+    }
+
+    private static string? WhyReadOnly(FeedTable feeds, ReadOnlySpan<byte> reservedKey)
+    {
+        if (feeds.OwnerOfStream(reservedKey) is { } owner)
+            return $"which belongs to a feed; to delete it, use TORC.FEED DROP {owner.Name}";
+        foreach (FeedDefinition feed in feeds.All)
+        {
+            if (reservedKey.StartsWith(feed.Prefix))
+                return $"because feed {feed.Name} cannot record a key that is named like a stream; use another name";
         }
         return null;
     }

@@ -1,3 +1,4 @@
+using Torc.Core.Feeds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Feeds;
@@ -13,6 +14,8 @@ public sealed record FeedGroupReport(string Name, long Lag, long LagMs, long Pen
 public sealed record FeedReport(
     string Name, long Entries, long Bytes, long MaxBytes, IReadOnlyList<FeedGroupReport> Groups)
 {
+    public bool IsBroken { get; init; }
+
     public static FeedReport Of(RespValue info)
     {
         IReadOnlyList<RespValue> streams = info["streams"]!.Items;
@@ -22,7 +25,10 @@ public sealed record FeedReport(
             .Select(static named => new FeedGroupReport(
                 named.Key, Sum(named, "lag"), named.Max(static one => one["lag-ms"]!.Integer), Sum(named, "pending")));
         return new FeedReport(
-            info["name"]!.Text, Sum(streams, "length"), Sum(streams, "bytes"), info["max-bytes"]!.Integer, [.. groups]);
+            info["name"]!.Text, Sum(streams, "length"), Sum(streams, "bytes"), info["max-bytes"]!.Integer, [.. groups])
+        {
+            IsBroken = info["state"]!.Text == FeedDefinition.BrokenStateName,
+        };
     }
 
     private static long Sum(IEnumerable<RespValue> maps, string field) => maps.Sum(map => map[field]!.Integer);

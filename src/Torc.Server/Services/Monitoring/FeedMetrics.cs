@@ -15,6 +15,8 @@ internal static class FeedMetrics
         ByFeed("torc_feed_bytes", "Size of the entries that a change feed retains.", static feed => feed.Bytes);
         ByFeed("torc_feed_limit_bytes", "Size above which a change feed removes its oldest entries.",
             static feed => feed.MaxBytes);
+        ByFeed("torc_feed_broken", "1 if a change feed may lack entries, and has to be created again.",
+            static feed => feed.IsBroken ? 1 : 0);
         ByGroup("torc_feed_lag_entries", "Entries that a consumer group has not read.", static group => group.Lag);
         ByGroup("torc_feed_lag_seconds", "Age of the oldest entry that a consumer group has not read.",
             static group => group.LagMs / 1e3);

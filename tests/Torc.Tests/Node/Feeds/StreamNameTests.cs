@@ -28,6 +28,16 @@ public sealed class StreamNameTests
     }
 
     [Fact]
+    public void A_reserved_name_cannot_be_written_while_a_feed_has_its_prefix()
+    {
+        _admin.Run("TORC.FEED CREATE g PREFIX user:", "SET __feed__:mine:0 a", Create).ShouldBe("+OK +OK +OK");
+
+        _admin.Run("SET __feed__:mine:0 b").ShouldContain("feed f cannot record");
+
+        _admin.Run("GET __feed__:mine:0").ShouldBe("$1 a");
+    }
+
+    [Fact]
     public void A_feed_does_not_take_over_a_key_in_another_database()
     {
         _admin.Run("SELECT 15", "SET __feed__:f:199 mine", "SELECT 0").ShouldBe("+OK +OK +OK");
