@@ -52,8 +52,8 @@ public sealed class StreamNameTests
     public void An_export_leaves_out_only_the_streams()
     {
         using var cluster = new LoopChannel(nodes: 1);
-        cluster.Ask($"{Create} STREAMS 2").Text.ShouldBe("OK");
         cluster.Ask("MSET __feed__:f:2 v __feed__:g:0 v").Text.ShouldBe("OK");
+        cluster.Ask($"{Create} STREAMS 2").Text.ShouldBe("OK");
 
         new ClusterReader(cluster).Scan(0).SelectMany(static keys => keys).Select(Encoding.ASCII.GetString)
             .ShouldBe(["__feed__:f:2", "__feed__:g:0"], ignoreOrder: true);
