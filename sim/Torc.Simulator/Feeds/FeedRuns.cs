@@ -162,7 +162,9 @@ public static class FeedRuns
         _ when settings.Paging.IsAny =>
             settings with { Paging = settings.Paging with { Clients = 3, PauseMeanMicros = 80_000 } },
         2 => settings with { Pipelines = new PipelineWorkload() },
-        3 => settings with { Waits = new WaitWorkload { PauseMeanMicros = 200_000 }, Queues = new QueueWorkload() },
+        // In a linearizable database, the relay holds outboxes, which can cost a blocked client its turn.
+        3 when !settings.HasPolicies =>
+            settings with { Waits = new WaitWorkload { PauseMeanMicros = 200_000 }, Queues = new QueueWorkload() },
         _ => settings with
         {
             Ordered = OrderedCommands.Changes,

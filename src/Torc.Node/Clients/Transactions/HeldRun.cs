@@ -32,6 +32,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private const int BackoffMsMax = 60;
 
+    private const int OutboxRetriesMax = 8;
+
     /// <summary>More chunks than this are sent without holds, and the transaction runs again afterwards.</summary>
     private const int LockedChunksMax = 64;
 
@@ -558,6 +560,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             EndValidation(isValid: false);
             return;
         }
+        if (TryRenewOutboxes(commit))
+            return;
         ReleaseAll();
         switch (commit.Result)
         {
@@ -581,6 +585,23 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
                 RunAgain();
                 break;
         }
+    }
+
+    /// <summary>
+    /// Runs a blocking command again with new holds on its outboxes only, after a conflict with a feed's relay.
+    /// Releasing its key would let the next blocked client overtake it. The key's promised version can be used again,
+    /// because no replica stores the rows of an aborted batch.
+    /// </summary>
+    private bool TryRenewOutboxes(HeldCommit commit)
+    {
+        if (body is not BlockingPlan || _phase != Phase.Committing || _attempts >= OutboxRetriesMax
+            || commit.Result is not { Outcome: BatchOutcome.Conflict, Error: null } result
+            || !result.Refusals.Any(static refusal => refusal.Key.Entry.Keyspace == FeedKeys.OutboxKeyspace))
+            return false;
+        _attempts++;
+        Release(_rows.Locked.Where(static row => row.Place == FeedKeys.OutboxKeyspace));
+        HoldNext();
+        return true;
     }
 
     /// <summary>

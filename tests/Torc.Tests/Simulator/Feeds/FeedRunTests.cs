@@ -1,5 +1,10 @@
+using Torc.Node;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
+using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Waits;
 
 namespace Torc.Tests.Simulator.Feeds;
 
@@ -40,6 +45,25 @@ public sealed class FeedRunTests
         foreach (string name in exercised)
             result.Feeds![name].ShouldBeGreaterThan(0, name);
         SimulationRun.Run(plan).EventHash.ShouldBe(result.EventHash);
+    }
+
+    [Fact]
+    public void The_relay_does_not_change_the_order_in_which_blocked_clients_are_served()
+    {
+        var settings = new RunSettings
+        {
+            Node = new NodeOptions { HeartbeatIntervalMs = 100 },
+            Faults = FaultOptions.None,
+            Network = new NetworkOptions { SpikeChance = 0 },
+            InitialSkewMsMax = 0,
+            Workload = new WorkloadOptions { Clients = 0 },
+            Ordered = OrderedCommands.None,
+            Waits = new WaitWorkload { Clients = 2 },
+            Feeds = new FeedWorkload { Writers = 0, ShortOptions = ["PREFIX", ""], ShortLifeMeanMicros = int.MaxValue },
+        };
+
+        for (ulong seed = 1; seed <= 6; seed++)
+            Report(RunPlan.Of(seed, settings, DurationMicros / 2)).ShouldBeEmpty($"seed {seed}");
     }
 
     [Theory]
