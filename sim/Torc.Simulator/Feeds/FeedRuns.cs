@@ -129,9 +129,22 @@ public static class FeedRuns
         2 => settings with
         {
             Nodes = 3,
-            Copies = 1 + random.Below(2),
-            Faults = settings.Faults with { Kinds = [FaultKind.Kill], DurationMicrosMax = 3_000_000 },
-            Feeds = settings.Feeds! with { Families = settings.Feeds.Families[..1], KeyLifeMicros = 10_000_000 },
+            Copies = 1,
+            Partitions = 16,
+            Storage = settings.Storage with { SegmentBytes = SegmentBytesMin },
+            Faults = settings.Faults with
+            {
+                Kinds = [FaultKind.Kill],
+                IntervalMeanMicros = 1_500_000,
+                DurationMicrosMax = 6_000_000,
+            },
+            Feeds = settings.Feeds! with
+            {
+                PauseMeanMicros = 30_000,
+                Families = settings.Feeds.Families[..1],
+                KeyLifeMicros = 10_000_000,
+                SnapshotMicros = 0,
+            },
         },
         // Commits take so long that most faults interrupt one.
         3 or 4 => settings with
