@@ -51,13 +51,18 @@ public static class FeedRuns
             settings = WithTinyPages(settings, random.Fork("paging"));
         if (settings.Storage.SegmentBytes == SegmentBytesMin && random.Chance(0.4))
             settings = settings with { Feeds = settings.Feeds! with { LongValueBytes = SegmentBytesMin / 3 } };
-        if (!settings.Faults.Kinds.Any(LosesUnsyncedData) && random.Chance(0.6))
+        if (!NeedsSyncedLogs(settings) && random.Chance(0.6))
             settings = settings with { Storage = settings.Storage with { Durability = Durability.EverySecond } };
         return hasOtherClients ? WithOtherClients(settings, random) : settings;
     }
 
-    private static bool LosesUnsyncedData(FaultKind kind) =>
-        kind is FaultKind.PowerLoss or FaultKind.PowerLossEverywhere or FaultKind.SyncFailure;
+    /// <summary>
+    /// Without synced logs, a killed replica restarts out of sync. If another one is wiped or removed before it has
+    /// caught up, the cluster has to assume a loss, and marks its feeds as broken.
+    /// </summary>
+    private static bool NeedsSyncedLogs(RunSettings settings) => settings.Changes.IsAny || settings.Faults.Kinds.Any(
+        static kind =>
+            kind is FaultKind.PowerLoss or FaultKind.PowerLossEverywhere or FaultKind.SyncFailure or FaultKind.Wipe);
 
     private static RunSettings DrawCluster(SeededRandom random)
     {
