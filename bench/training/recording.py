@@ -90,6 +90,7 @@ def record(recorder: Recorder) -> None:
         workloads.strings(cluster.ports, seconds=2)
         workloads.applications(cluster.ports, seconds=1.5)
         workloads.data_types(cluster.ports)
+        workloads.change_feed(cluster.ports)
         workloads.search(cluster.ports)
         workloads.sql(recorder.sql_port)
         recorder.add_node(cluster)

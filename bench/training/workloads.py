@@ -91,6 +91,12 @@ def data_types(ports: list[int]) -> None:
     send(ports, DATA_TYPES, rounds=30 // len(ports))
 
 
+def change_feed(ports: list[int]) -> None:
+    clients.execute(ports[0], ["TORC.FEED", "CREATE", "training", "PREFIX", "fed:", "VALUES", "new"])
+    send(ports, ["SET fed:text:<n> <n>", "HSET fed:hash:<n> field <n>"], rounds=10, numbers=KEYS)
+    clients.execute(ports[0], ["TORC.FEED", "DROP", "training"])
+
+
 def large_collections(ports: list[int]) -> None:
     send(ports, LARGE_FILLS, rounds=ELEMENTS // CONNECTIONS // PIPELINE, numbers=ELEMENTS)
     clients.execute(ports[0], ["SETRANGE", "text", str(larges.TEXT_BYTES), "x"])

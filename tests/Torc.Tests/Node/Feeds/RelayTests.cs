@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Node;
 using Torc.Node.Clients.Sessions;
-using Torc.Simulator.Disks;
 using static Torc.Tests.Node.Feeds.RelayedFeed;
 
 namespace Torc.Tests.Node.Feeds;
