@@ -15,13 +15,16 @@ internal sealed class WatermarkParticipant(Shard shard)
 {
     /// <summary>By partition: what was closed last in this run.</summary>
     private readonly Dictionary<ushort, Closing> _closed = [];
-    private readonly SortedDictionary<ushort, Hold> _holds = [];
+    private readonly Dictionary<ushort, Hold> _holds = [];
+
+    /// <summary>The partitions whose hold is unfinished. Finished holds are kept, and are far more numerous.</summary>
+    private readonly SortedSet<ushort> _pulling = [];
 
     /// <summary>
     /// By partition that this node is no replica of: what it was asked to close last, and the operation before that.
     /// </summary>
     private readonly Dictionary<ushort, (ulong Stamp, ulong LastOperation)> _asked = [];
-    private readonly List<KeyValuePair<ushort, Hold>> _walk = [];
+    private readonly List<ushort> _walk = [];
     private int _walkStart;
 
     public void OnMessage(ushort from, in WatermarkMessage message, ushort partition)
@@ -85,6 +88,7 @@ internal sealed class WatermarkParticipant(Shard shard)
     public void Abandon(ushort partition)
     {
         _holds.Remove(partition);
+        _pulling.Remove(partition);
         _closed.Remove(partition);
     }
 
@@ -92,13 +96,13 @@ internal sealed class WatermarkParticipant(Shard shard)
     public void Run(CatchUp catchUp)
     {
         _walk.Clear();
-        _walk.AddRange(_holds);
+        _walk.AddRange(_pulling);
         // Start elsewhere each tick, so that pulls that keep failing for lack of space do not starve the others.
         _walkStart = _walkStart + 1 < _walk.Count ? _walkStart + 1 : 0;
         for (int index = 0; index < _walk.Count; index++)
         {
-            (ushort partition, Hold hold) = _walk[(_walkStart + index) % _walk.Count];
-            if (hold.IsHeld || catchUp.IsInProgress(partition))
+            ushort partition = _walk[(_walkStart + index) % _walk.Count];
+            if (!_holds.TryGetValue(partition, out Hold? hold) || catchUp.IsInProgress(partition))
                 continue;
             foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
             {
@@ -145,12 +149,14 @@ internal sealed class WatermarkParticipant(Shard shard)
             if (hold?.Stamp > stamp || !_closed.TryGetValue(partition, out Closing? closed) || closed.Stamp != stamp)
                 return WatermarkAnswer.Refused;
             _holds[partition] = hold = new Hold(closed, shard.Operations.LastNumber);
+            _pulling.Add(partition);
         }
         // A later agreement may have a replica that this one leaves out. That one has pulled from here, and would not
         // get what comes now.
         if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).Closed > stamp)
         {
             _holds.Remove(partition);
+            _pulling.Remove(partition);
             return WatermarkAnswer.Refused;
         }
         if (!hold.IsHeld && !TryHold(partition, hold))
@@ -171,6 +177,7 @@ internal sealed class WatermarkParticipant(Shard shard)
         if (HasOperationsUpTo(hold.LastOperation) || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
             return false;
         hold.IsHeld = true;
+        _pulling.Remove(partition);
         hold.SavedOffset = shard.GcWatermarks.EndOffset;
         return true;
     }

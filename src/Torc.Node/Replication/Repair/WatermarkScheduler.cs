@@ -54,6 +54,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     private readonly HashSet<ushort> _inProgress = [];
     private readonly CacheWatermarks _cache = new(shard);
     private long[] _notBeforeMicros = [];
+    private long[] _seenCleanMs = []; // by partition: when it was last found to have no tombstones
     private long _shortageEndsMicros;
     private int _next;
 
@@ -98,7 +99,7 @@ internal sealed class WatermarkScheduler(Shard shard)
         if (map.Level < ClusterLevel.GarbageFloors || shard.Options.TombstoneAgeMs <= 0 || !shard.View.ClockIsTrusted)
             return;
         if (_notBeforeMicros.Length == 0)
-            _notBeforeMicros = new long[map.PartitionCount];
+            (_notBeforeMicros, _seenCleanMs) = (new long[map.PartitionCount], new long[map.PartitionCount]);
         NoteShortage();
         _cache.Run(this, map);
         int startsLeft = map.PartitionScale;
@@ -185,7 +186,22 @@ internal sealed class WatermarkScheduler(Shard shard)
         int place = OwnIndex(partition);
         long floorMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits);
         long risesByMs = shard.Now.WallMs - AgeMs(partition) - floorMs, stepMs = StepMs(partition);
-        return risesByMs >= stepMs * (place + 1) && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
+        return risesByMs >= stepMs * (place + 1) && MayHaveOldTombstones(partition)
+            && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
+    }
+
+    /// <summary>
+    /// After a partition's first deletes, attempts would compare its replicas for a whole age and collect nothing.
+    /// </summary>
+    private bool MayHaveOldTombstones(ushort partition)
+    {
+        if (!IsWorthReading(partition, isLongAgo: true))
+        {
+            _seenCleanMs[partition] = shard.Now.WallMs;
+            return false;
+        }
+        long elapsedMs = shard.Now.WallMs - _seenCleanMs[partition];
+        return elapsedMs < 0 || elapsedMs >= AgeMs(partition) || IsSpaceShort || HasMissedEarlySweep(partition);
     }
 
     private bool IsWorthReading(ushort partition, bool isLongAgo)

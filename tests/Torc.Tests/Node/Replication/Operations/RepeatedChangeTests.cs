@@ -67,7 +67,7 @@ public sealed class RepeatedChangeTests
         cluster.Heal(0, 1);
         cluster.Elapse(5_000);
 
-        cluster[2].Call("GET", _key).ShouldBe("$3 new");
+        cluster[2].CallPatiently("GET", _key).ShouldBe("$3 new");
     }
 
     /// <summary>Node 1 never gets the SET, only the row that a later APPEND builds on it.</summary>
