@@ -192,6 +192,7 @@ internal sealed class WatermarkScheduler(Shard shard)
 
     /// <summary>
     /// After a partition's first deletes, attempts would compare its replicas for a whole age and collect nothing.
+    /// A cache does not wait, because the tombstone of an evicted key is as old as its value.
     /// </summary>
     private bool MayHaveOldTombstones(ushort partition)
     {
@@ -201,7 +202,8 @@ internal sealed class WatermarkScheduler(Shard shard)
             return false;
         }
         long elapsedMs = shard.Now.WallMs - _seenCleanMs[partition];
-        return elapsedMs < 0 || elapsedMs >= AgeMs(partition) || IsSpaceShort || HasMissedEarlySweep(partition);
+        return elapsedMs < 0 || elapsedMs >= AgeMs(partition)
+            || shard.Store.Cache.Evicts || IsSpaceShort || HasMissedEarlySweep(partition);
     }
 
     private bool IsWorthReading(ushort partition, bool isLongAgo)

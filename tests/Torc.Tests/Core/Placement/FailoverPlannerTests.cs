@@ -41,10 +41,10 @@ public sealed class FailoverPlannerTests
     [InlineData("4", 3, 4)]
     [InlineData("2", 3, 3)]
     [InlineData("6", 2, 5)]
-    public void A_failback_does_not_add_replicas_that_were_already_replaced(string before, int meanwhile, int after)
+    public void A_failback_does_not_add_replicas_that_were_already_replaced(string before, int interim, int after)
     {
         ClusterMap map = Finish(Plan(Map(before), "west", isForced: true).First!);
-        map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(meanwhile)));
+        map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(interim)));
 
         FailBack(map).Copies.Total.ShouldBe(after);
     }
