@@ -27,7 +27,9 @@ public sealed class CrossKeyOrderTests
         var race = new Race(nodes, shards, order);
         int stale = Enumerable.Range(0, Rounds).Count(round =>
         {
-            race.Prepare($"SET lock{round} first", $"HSET hash{round} n 1");
+            // The update of a large hash takes two rounds, so the unlock can overtake it even on the same links.
+            string padding = new('x', round % 3 == 0 ? 20_000 : 1);
+            race.Prepare($"SET lock{round} first", $"HSET hash{round} n 1 padding {padding}");
             race.Start($"HSET hash{round} n 2", $"DEL lock{round}");
             race.Repeat($"SET lock{round} second NX", until: "+OK");
             return race.Ask($"HGET hash{round} n") != "$1 2";
