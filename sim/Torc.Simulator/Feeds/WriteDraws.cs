@@ -76,12 +76,14 @@ internal sealed class WriteDraws(FeedWorkload workload, SeededRandom random)
             ('s', < 2) =>
                 new(["MSET", first, token, second, other], new(first, "set", token), new(second, "set", other)),
             ('l', 0) when form == WriteForm.Command => Taking("lpop", "BLPOP", first, "0.1"),
-            ('l', 1) => Taking("lpop", "LMOVE", first, second, "LEFT", "LEFT")
-                with
-            { Changes = [new(first, "lpop"), new(second, "lpush")] },
-            _ => Conditional("rename_from", "RENAME", first, second)
-                with
-            { Changes = [new(first, "rename_from"), new(second, "rename_to")] },
+            ('l', 1) => Taking("lpop", "LMOVE", first, second, "LEFT", "LEFT") with
+            {
+                Changes = [new(first, "lpop"), new(second, "lpush")],
+            },
+            _ => Conditional("rename_from", "RENAME", first, second) with
+            {
+                Changes = [new(first, "rename_from"), new(second, "rename_to")],
+            },
         };
     }
 }
