@@ -4,21 +4,25 @@ using Aspire.Hosting.ApplicationModel;
 namespace Torc.Aspire.Hosting;
 
 /// <summary>
-/// Adds Torc to an application. A node is healthy when <c>/readyz</c> answers 200, links to its dashboard, and sends metrics and traces to Aspire's.
-/// It keeps its keys in memory until it is given a volume or a directory.
+/// Adds Torc to an Aspire application. The resource is healthy when <c>/readyz</c> returns 200, links to Torc's
+/// dashboard, and sends metrics and traces to the Aspire dashboard. Data stays in memory unless you add a data volume
+/// or directory.
 /// </summary>
 public static class TorcBuilderExtensions
 {
-    /// <summary>No image is published, so this name must not lead to a public registry.</summary>
+    /// <summary>No image is published, so the image name must not resolve to a public registry.</summary>
     private const string Registry = "localhost";
 
     private const int ClientsPort = 6379;
     private const int HttpPort = 8379;
     private const string Volume = "/data";
 
-    /// <summary>A node in a container of the image <c>localhost/torc</c>, with this package's version as its tag. <c>WithImageRegistry</c> and <c>WithDockerfile</c> name another.</summary>
-    /// <param name="port">For Redis clients on this machine; null: a free one.</param>
-    /// <param name="password">Null: a random one.</param>
+    /// <summary>
+    /// Adds a node that runs in a container. The image is <c>localhost/torc</c>, tagged with this package's version.
+    /// Use <c>WithImageRegistry</c> or <c>WithDockerfile</c> to choose another image.
+    /// </summary>
+    /// <param name="port">The host port for Redis clients, or null to pick a free port.</param>
+    /// <param name="password">The password, or null to generate a random password.</param>
     public static IResourceBuilder<TorcContainerResource> AddTorc(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, IResourceBuilder<ParameterResource>? password = null)
     {
@@ -31,17 +35,24 @@ public static class TorcBuilderExtensions
             .AsNode();
     }
 
-    /// <summary>A node that is a process of this machine, which has to be Linux. An application cannot be published with it.</summary>
-    /// <param name="command">The program <c>torc</c>: a name in PATH, or a path from the directory of the app host.</param>
-    /// <param name="port">For Redis clients; null: a free one.</param>
-    /// <param name="password">Null: a random one.</param>
+    /// <summary>
+    /// Adds a node that runs as a local process. This requires Linux, and is not supported in publish mode.
+    /// </summary>
+    /// <param name="command">
+    /// The <c>torc</c> executable: a name in PATH, or a path relative to the app host's directory.
+    /// </param>
+    /// <param name="port">The port for Redis clients, or null to pick a free port.</param>
+    /// <param name="password">The password, or null to generate a random password.</param>
     public static IResourceBuilder<TorcExecutableResource> AddTorcExecutable(
-        this IDistributedApplicationBuilder builder, [ResourceName] string name, string command = "torc", int? port = null, IResourceBuilder<ParameterResource>? password = null)
+        this IDistributedApplicationBuilder builder, [ResourceName] string name, string command = "torc",
+        int? port = null, IResourceBuilder<ParameterResource>? password = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(command);
         if (builder.ExecutionContext.IsPublishMode)
-            throw new InvalidOperationException($"'{name}' is a program of this machine, which cannot be published. Use AddTorc where builder.ExecutionContext.IsPublishMode is true.");
+            throw new InvalidOperationException(
+                $"'{name}' is a local executable, which cannot be published. "
+                + "Use AddTorc where builder.ExecutionContext.IsPublishMode is true.");
         string program = command.Contains('/', StringComparison.Ordinal) ? Path.GetFullPath(command, builder.AppHostDirectory) : command;
         return builder.AddResource(new TorcExecutableResource(name, program, builder.AppHostDirectory, PasswordOf(builder, name, password)))
             .WithArgs("serve")
@@ -52,20 +63,20 @@ public static class TorcBuilderExtensions
             .AsNode();
     }
 
-    /// <summary>Keeps the keys from run to run.</summary>
-    /// <param name="name">Of the volume; null: after the application and the resource.</param>
+    /// <summary>Stores the data in a volume, so that it survives restarts.</summary>
+    /// <param name="name">The volume's name, or null to derive it from the application and resource names.</param>
     public static IResourceBuilder<TorcContainerResource> WithDataVolume(this IResourceBuilder<TorcContainerResource> torc, string? name = null) =>
         torc.WithVolume(name ?? VolumeNameGenerator.Generate(torc, "data"), Volume).WithSetting("storage", "log");
 
-    /// <summary>Keeps the keys from run to run.</summary>
-    /// <param name="path">From the directory of the app host.</param>
+    /// <summary>Stores the data in a directory, so that it survives restarts.</summary>
+    /// <param name="path">The directory, relative to the app host's directory.</param>
     public static IResourceBuilder<TorcExecutableResource> WithDataDirectory(this IResourceBuilder<TorcExecutableResource> torc, string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         return torc.WithSetting("data", path).WithSetting("storage", "log");
     }
 
-    /// <summary>A setting by the name that <c>torc serve --help</c> gives it, such as <c>maxmemory</c>.</summary>
+    /// <summary>Sets a Torc setting, such as <c>maxmemory</c>. <c>torc serve --help</c> lists the names.</summary>
     public static IResourceBuilder<T> WithSetting<T>(this IResourceBuilder<T> torc, string name, string value)
         where T : ITorcResource
     {
@@ -83,7 +94,10 @@ public static class TorcBuilderExtensions
             .WithIconName("Database")
             .WithOtlpExporter();
 
-    /// <summary>Without special characters: a comma would end it in the connection string.</summary>
+    /// <summary>
+    /// Returns the given password or generates one. A generated password has no special characters, because a comma
+    /// would terminate it in the connection string.
+    /// </summary>
     private static ParameterResource PasswordOf(IDistributedApplicationBuilder builder, string name, IResourceBuilder<ParameterResource>? given) =>
         given?.Resource ?? ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(builder, $"{name}-password", special: false);
 

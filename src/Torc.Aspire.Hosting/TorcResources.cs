@@ -2,7 +2,9 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Torc.Aspire.Hosting;
 
-/// <summary>One Torc node. Its connection string is StackExchange.Redis's: <c>host:port,password=…</c>.</summary>
+/// <summary>
+/// A Torc node. Its connection string has the StackExchange.Redis format: <c>host:port,password=…</c>.
+/// </summary>
 public interface ITorcResource : IResourceWithConnectionString, IResourceWithEndpoints, IResourceWithEnvironment
 {
     /// <summary>The endpoint for Redis clients.</summary>
@@ -11,12 +13,15 @@ public interface ITorcResource : IResourceWithConnectionString, IResourceWithEnd
     /// <summary>The endpoint of the dashboard, health and metrics.</summary>
     const string HttpEndpoint = "http";
 
-    /// <summary>Of the user <c>default</c>.</summary>
+    /// <summary>The password of the <c>default</c> user.</summary>
     ParameterResource Password { get; }
 
-    ReferenceExpression IResourceWithConnectionString.ConnectionStringExpression => ReferenceExpression.Create($"{Clients(EndpointProperty.HostAndPort)},password={Password}");
+    ReferenceExpression IResourceWithConnectionString.ConnectionStringExpression =>
+        ReferenceExpression.Create($"{Clients(EndpointProperty.HostAndPort)},password={Password}");
 
-    /// <summary>For clients in other languages, under the names that Aspire's Redis has.</summary>
+    /// <summary>
+    /// Returns connection properties for non-.NET clients, with the same names as Aspire's Redis resource.
+    /// </summary>
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
     [
         new("Host", ReferenceExpression.Create($"{Clients(EndpointProperty.Host)}")),
@@ -34,8 +39,10 @@ public sealed class TorcContainerResource(string name, ParameterResource passwor
     public ParameterResource Password { get; } = password;
 }
 
-/// <summary>A node that is a process of this machine.</summary>
-public sealed class TorcExecutableResource(string name, string command, string workingDirectory, ParameterResource password) : ExecutableResource(name, command, workingDirectory), ITorcResource
+/// <summary>A node that runs as a local process.</summary>
+public sealed class TorcExecutableResource(
+    string name, string command, string workingDirectory, ParameterResource password)
+    : ExecutableResource(name, command, workingDirectory), ITorcResource
 {
     public ParameterResource Password { get; } = password;
 }

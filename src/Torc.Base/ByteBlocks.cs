@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Torc.Base;
 
 /// <summary>
-/// Bytes that wait in the order in which they came, in blocks from the shared pool. However many there are, none is moved to make room, and each
-/// block goes back when it was taken. One owner.
+/// A FIFO queue of bytes, stored in blocks from the shared array pool. Growing never copies the queued bytes, and each
+/// block returns to the pool once it has been consumed. This class is not thread-safe.
 /// </summary>
 public sealed class ByteBlocks : IDisposable
 {
@@ -12,13 +12,16 @@ public sealed class ByteBlocks : IDisposable
     private const int BlockBytes = 64 * 1024;
     private const int KeptBlocksMax = 64;
 
-    /// <summary>Of blocks behind so many bytes. The pool keeps only some dozen arrays of one size: megabytes in short blocks would be garbage each time.</summary>
+    /// <summary>
+    /// The block size once the queue holds at least this many bytes. The pool keeps only a few dozen arrays of each
+    /// size, so megabytes of small blocks would mostly become garbage.
+    /// </summary>
     private const int LongBlockBytes = 512 * 1024;
 
-    private readonly Queue<ArraySegment<byte>> _full = new(); // in front of the last
+    private readonly Queue<ArraySegment<byte>> _full = new(); // the full blocks that precede _last
     private byte[] _last = [];
-    private int _start; // of what is left in the first
-    private int _end; // of what is in the last
+    private int _start; // the read offset in the first block
+    private int _end; // the write offset in the last block
 
     public long Length { get; private set; }
 
@@ -36,7 +39,7 @@ public sealed class ByteBlocks : IDisposable
         }
     }
 
-    /// <summary>Takes the first bytes, at most so many, and writes them elsewhere; how many there were.</summary>
+    /// <summary>Dequeues up to <paramref name="bytesMax"/> bytes into a writer, and returns the number moved.</summary>
     public int MoveTo(IBufferWriter<byte> to, int bytesMax)
     {
         int moved = 0;
@@ -54,7 +57,7 @@ public sealed class ByteBlocks : IDisposable
         return moved;
     }
 
-    /// <summary>Forgets everything. It is usable then.</summary>
+    /// <summary>Discards the contents and returns all blocks to the pool. The queue remains usable.</summary>
     public void Dispose()
     {
         while (_last.Length > 0)
@@ -66,7 +69,9 @@ public sealed class ByteBlocks : IDisposable
     {
         if (_last.Length > 0)
             _full.Enqueue(new ArraySegment<byte>(_last, 0, _end));
-        _last = ArrayPool<byte>.Shared.Rent(_last.Length == 0 ? Math.Clamp(expected, FirstBlockBytes, BlockBytes) : Length < LongBlockBytes ? BlockBytes : LongBlockBytes);
+        _last = ArrayPool<byte>.Shared.Rent(_last.Length == 0
+            ? Math.Clamp(expected, FirstBlockBytes, BlockBytes)
+            : Length < LongBlockBytes ? BlockBytes : LongBlockBytes);
         _end = 0;
     }
 

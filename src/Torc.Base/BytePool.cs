@@ -12,7 +12,7 @@ public static class BytePool
 {
     private static readonly FrugalPool Frugal = new();
 
-    /// <summary>Whether few long arrays are kept. The host may change it at any time.</summary>
+    /// <summary>Whether long arrays come from the frugal pool. The host may change this at any time.</summary>
     public static bool IsFrugal { get; set; }
 
     public static byte[] Rent(int length) =>

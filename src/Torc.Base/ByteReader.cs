@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Torc.Base;
 
 /// <summary>
-/// Reads what <see cref="ByteWriter"/> wrote, from bytes that may be hostile: a read past the end returns zero
-/// or empty and makes <see cref="Failed"/> true for good, so a codec checks once at its end.
+/// Reads the output of <see cref="ByteWriter"/> from untrusted bytes. A read past the end returns zero or an empty span
+/// and sets <see cref="Failed"/> permanently, so a decoder needs only one check at the end.
 /// </summary>
 public ref struct ByteReader(ReadOnlySpan<byte> data)
 {
@@ -27,7 +27,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> data)
 
     public long ReadInt64() => (long)ReadUInt64();
 
-    /// <summary>A 32-bit length, then that many bytes: a view into the input.</summary>
+    /// <summary>Reads a 32-bit length and then that many bytes. The result is a slice of the input.</summary>
     public ReadOnlySpan<byte> ReadBlob()
     {
         uint length = ReadUInt32();

@@ -5,12 +5,12 @@ using System.Runtime.CompilerServices;
 namespace Torc.Base;
 
 /// <summary>
-/// A growable byte buffer over the <see cref="BytePool"/> with one owner. Little-endian helpers serve the codecs.
-/// <see cref="Dispose"/> returns the array; in Debug builds it is overwritten first, so that a late reader is seen.
+/// A growable, single-owner byte buffer backed by <see cref="BytePool"/>, with little-endian helpers for codecs.
+/// <see cref="Dispose"/> returns the array to the pool. Debug builds overwrite it first, to expose use after free.
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 {
-    /// <summary>The size of the array of <see cref="Small"/>. No array of the pool has it.</summary>
+    /// <summary>The size of the array that <see cref="Small"/> allocates. No pooled array has this size.</summary>
     private const int UnpooledBytes = 56;
 
     private byte[] _bytes;
@@ -28,7 +28,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     /// <summary>Bytes written so far.</summary>
     public int Length { get; private set; }
 
-    /// <summary>Bytes that it can hold without growing.</summary>
+    /// <summary>The number of bytes that the buffer can hold without growing.</summary>
     public int Capacity => _bytes.Length;
 
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Length);
@@ -87,7 +87,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 
     public void WriteInt64(long value) => WriteUInt64((ulong)value);
 
-    /// <summary>A 32-bit little-endian length, then the bytes.</summary>
+    /// <summary>Writes a 32-bit little-endian length, and then the bytes.</summary>
     public void WriteBlob(ReadOnlySpan<byte> data)
     {
         WriteUInt32((uint)data.Length);
@@ -118,7 +118,9 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 
     public void Clear() => Length = 0;
 
-    /// <summary>Empties the buffer for its next use, and gives the array back when it is larger than <paramref name="keptBytesMax"/>.</summary>
+    /// <summary>
+    /// Empties the buffer for reuse. An array larger than <paramref name="keptBytesMax"/> returns to the pool.
+    /// </summary>
     public void ClearAndKeep(int keptBytesMax)
     {
         Length = 0;

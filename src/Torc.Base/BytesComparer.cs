@@ -1,6 +1,8 @@
 namespace Torc.Base;
 
-/// <summary>Byte strings by their contents, also as spans. The hash is the same in every process.</summary>
+/// <summary>
+/// Compares byte arrays by content, and supports lookups by span. Hash codes are the same in every process.
+/// </summary>
 public sealed class BytesComparer : IComparer<byte[]>, IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly BytesComparer Instance = new();

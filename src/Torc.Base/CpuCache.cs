@@ -4,14 +4,17 @@ using System.Runtime.Intrinsics.X86;
 namespace Torc.Base;
 
 /// <summary>
-/// Asks the processor for memory that will be looked at soon. What has waited for other nodes has left its caches, and many loads that are under way together
-/// take hardly longer than one.
+/// Prefetches memory into the CPU cache. Objects that have waited for other nodes are no longer cached, and many
+/// overlapping loads take hardly longer than a single load.
 /// </summary>
 public static unsafe class CpuCache
 {
     private const int LineBytes = 64;
 
-    /// <summary>Begins to load the first bytes of an object, of which nothing is looked at. One that the collector moves meanwhile is loaded for nothing.</summary>
+    /// <summary>
+    /// Prefetches the first bytes of an object without dereferencing it. If the garbage collector moves the object at
+    /// the same time, the prefetch is wasted but harmless.
+    /// </summary>
     public static void Prefetch(object target, int bytes)
     {
         if (!Sse.IsSupported)
@@ -21,7 +24,7 @@ public static unsafe class CpuCache
             Sse.Prefetch0(first + offset);
     }
 
-    /// <summary>Begins to load an element of an array.</summary>
+    /// <summary>Prefetches an array element.</summary>
     public static void Prefetch(ref ulong element)
     {
         if (Sse.IsSupported)

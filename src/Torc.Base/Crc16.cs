@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace Torc.Base;
 
 /// <summary>
-/// CRC-16/XMODEM (polynomial 0x1021, initial value 0, not reflected): the checksum behind Redis Cluster's slots. Eight bytes
-/// at a time by eight tables (slicing, Kounavis and Berry 2005), since every command needs one.
+/// CRC-16/XMODEM (polynomial 0x1021, initial value 0, not reflected), which maps keys to Redis Cluster slots. Every
+/// command needs it, so it processes eight bytes at a time (slicing-by-8, Kounavis and Berry 2005).
 /// </summary>
 public static class Crc16
 {
@@ -41,7 +41,7 @@ public static class Crc16
         ^ Unsafe.Add(ref Unsafe.Add(ref tables, Entries), (word >> 8) & 0xFF)
         ^ Unsafe.Add(ref tables, word & 0xFF));
 
-    /// <summary>Table i gives what a byte contributes with i zero bytes behind it.</summary>
+    /// <summary>Builds the lookup tables. Table i holds the CRC of each byte value followed by i zero bytes.</summary>
     private static ushort[] MakeTables()
     {
         var tables = new ushort[TableCount * Entries];

@@ -4,7 +4,8 @@ using System.Numerics;
 namespace Torc.Base;
 
 /// <summary>
-/// How some bytes differ from others: an <c>i32</c> with the length of the new ones, then pieces. All numbers are little-endian:
+/// A binary diff between an old and a new byte string. It consists of the new length as an <c>i32</c>, followed by
+/// pieces of this form. All numbers are little-endian:
 /// <code>
 ///   0      4        8       12
 ///   +------+--------+-------+-------+
@@ -12,29 +13,37 @@ namespace Torc.Base;
 ///   | i32  | i32    | i32   | bytes |
 ///   +------+--------+-------+-------+
 /// </code>
-/// A piece is so many bytes copied from a place of the old ones, then so many of its own.
+/// Each piece copies <c>copied</c> bytes from offset <c>from</c> of the old string, and then appends <c>added</c>
+/// literal bytes.
 /// </summary>
 public static class Difference
 {
     private const int HeaderBytes = 4;
     private const int PieceBytes = 12;
 
-    /// <summary>Both go on in the same way where so many bytes are equal. A wrong guess costs space, nothing else.</summary>
+    /// <summary>
+    /// The shortest match that resynchronizes the two strings after a mismatch. A false match only enlarges the diff.
+    /// </summary>
     private const int NeedleBytes = 16;
 
-    /// <summary>So far from a difference its end is sought.</summary>
+    /// <summary>How far past a mismatch the search for the next match extends.</summary>
     private const int WindowBytes = 512;
 
-    /// <summary>So often.</summary>
+    /// <summary>The maximum number of occurrences that are tried for each search pattern.</summary>
     private const int FoundMax = 8;
 
-    /// <summary>With so many equal bytes no better end is sought.</summary>
+    /// <summary>The search stops as soon as it finds a match of this length.</summary>
     private const int EnoughBytes = 128;
 
-    /// <summary>What differs up to the end and is no longer than this is not divided.</summary>
+    /// <summary>
+    /// If at most this many bytes remain before the common suffix, they are stored literally without a search.
+    /// </summary>
     private const int SmallBytes = 48;
 
-    /// <summary>Appends the difference. False: it has more than <paramref name="bytesMax"/> bytes, and what was appended means nothing.</summary>
+    /// <summary>
+    /// Appends the diff. Returns false if it exceeds <paramref name="bytesMax"/> bytes, in which case the caller must
+    /// discard the partial output.
+    /// </summary>
     public static bool TryWrite(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, int bytesMax, ByteWriter to)
     {
         int begin = to.Length;
@@ -55,7 +64,9 @@ public static class Difference
         return true;
     }
 
-    /// <summary>Makes the new bytes out of the old ones. False: it is no difference to those.</summary>
+    /// <summary>
+    /// Rebuilds the new string from the old one. Returns false if the diff is malformed or does not fit it.
+    /// </summary>
     public static bool TryApply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> difference, ByteWriter after)
     {
         after.Clear();
@@ -69,7 +80,9 @@ public static class Difference
             int from = BinaryPrimitives.ReadInt32LittleEndian(difference[at..]), copied = BinaryPrimitives.ReadInt32LittleEndian(difference[(at + 4)..]);
             int added = BinaryPrimitives.ReadInt32LittleEndian(difference[(at + 8)..]);
             at += PieceBytes;
-            if (from < 0 || copied < 0 || added < 0 || from > before.Length - copied || added > difference.Length - at || copied + (long)added > length - after.Length)
+            if (from < 0 || copied < 0 || added < 0
+                || from > before.Length - copied || added > difference.Length - at
+                || copied + (long)added > length - after.Length)
                 return false;
             after.Write(before.Slice(from, copied));
             after.Write(difference.Slice(at, added));
@@ -78,7 +91,10 @@ public static class Difference
         return after.Length == length;
     }
 
-    /// <summary>Where both go on in the same way after they differ: the place in the new bytes, and that in the old ones.</summary>
+    /// <summary>
+    /// Finds where the strings match again after a mismatch. Returns the offset in the new string, and sets
+    /// <paramref name="from"/> to the offset in the old string.
+    /// </summary>
     private static int FindEnd(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ref int from, int at)
     {
         ReadOnlySpan<byte> left = before[from..], right = after[at..];
@@ -114,7 +130,10 @@ public static class Difference
         return same;
     }
 
-    /// <summary>The pair of places near the start from which on most is equal. The first that looks equal may be another element of the same kind.</summary>
+    /// <summary>
+    /// Finds the longest match that starts near the beginning of both spans. The first match is not always the best,
+    /// because it may belong to a different but similar element.
+    /// </summary>
     private ref struct Search(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         private readonly ReadOnlySpan<byte> _left = left, _right = right;
@@ -123,7 +142,7 @@ public static class Difference
 
         public int FromRight { get; private set; }
 
-        /// <summary>So many bytes are equal from there on.</summary>
+        /// <summary>The length of the best match so far.</summary>
         public int Equal { get; private set; }
 
         public readonly bool IsOver => Equal >= EnoughBytes;
@@ -137,7 +156,9 @@ public static class Difference
                 (FromLeft, FromRight, Equal) = (fromLeft, fromRight, equal);
         }
 
-        /// <summary>Tries the places of one that look like a place of the other.</summary>
+        /// <summary>
+        /// Takes a pattern at offset <paramref name="skipped"/> of one span, and tries its occurrences in the other.
+        /// </summary>
         public void Seek(int skipped, bool inRight)
         {
             ReadOnlySpan<byte> sought = inRight ? _left : _right, room = inRight ? _right : _left;

@@ -1,12 +1,12 @@
 namespace Torc.Base;
 
 /// <summary>
-/// Objects of one type that are free for use again. Each thread has its own, in two magazines: the one returned last, which is
-/// still in the processor's cache, is rented first, and no thread waits for another. A thread that returns more than it rents
-/// leaves full magazines in a depot, where one that rents more than it returns finds them (Bonwick and Adams, "Magazines and
-/// Vmem", 2001). The owner resets an object before it returns it.
+/// A pool of reusable objects of one type. Each thread caches objects in two magazines (fixed-size stacks), so threads
+/// never wait for each other, and the most recently returned object, which is still in the CPU cache, is rented first.
+/// A thread with a surplus leaves full magazines in a shared depot for threads that run out (Bonwick and Adams,
+/// "Magazines and Vmem", 2001). The caller must reset an object before returning it.
 /// </summary>
-/// <remarks>Beyond what the magazines and the depot hold, objects are left to the collector.</remarks>
+/// <remarks>Objects that fit neither in the magazines nor in the depot are left to the garbage collector.</remarks>
 public static class FreeList<T>
     where T : class, new()
 {
@@ -111,7 +111,10 @@ public static class FreeList<T>
         public readonly Item[] Items = new Item[MagazineItems];
         public int Count;
 
-        /// <summary>The place forgets it: one that is never returned would keep all that it refers to from the collector.</summary>
+        /// <summary>
+        /// Pops an object and clears its slot. Otherwise an object that is never returned would stay reachable, along
+        /// with everything that it references.
+        /// </summary>
         public T Pop()
         {
             ref Item place = ref Items[--Count];
@@ -121,7 +124,7 @@ public static class FreeList<T>
         }
     }
 
-    /// <summary>An array of these needs no check of its elements' type on each store.</summary>
+    /// <summary>Wraps the reference in a struct, which avoids the array covariance check on every store.</summary>
     private struct Item
     {
         public T Value;

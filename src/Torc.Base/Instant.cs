@@ -1,10 +1,13 @@
 namespace Torc.Base;
 
 /// <summary>
-/// One reading of both clocks, taken once per turn of a shard and passed down.
+/// A reading of the monotonic and wall clocks. It is taken once for each batch of work that a shard runs (a turn), and
+/// passed down.
 /// </summary>
-/// <param name="MonotonicMicros">Microseconds since an arbitrary start; never goes back. Intervals and timeouts use it.</param>
-/// <param name="WallMs">Milliseconds since the Unix epoch as the machine believes; may jump. Stamps and expiry use it.</param>
+/// <param name="MonotonicMicros">
+/// Microseconds since an arbitrary start, for intervals and timeouts. It never decreases.
+/// </param>
+/// <param name="WallMs">The machine's Unix time in milliseconds, for timestamps and expiry. It may jump.</param>
 public readonly record struct Instant(long MonotonicMicros, long WallMs)
 {
     public const long MicrosPerMs = 1_000;

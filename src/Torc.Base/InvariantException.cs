@@ -1,4 +1,6 @@
 namespace Torc.Base;
 
-/// <summary>A bug in Torc: an assertion of <see cref="Check"/> did not hold. Never caught to go on.</summary>
+/// <summary>
+/// Thrown when a <see cref="Check"/> assertion fails. It indicates a bug, so never catch it and continue.
+/// </summary>
 public sealed class InvariantException(string message) : Exception(message);

@@ -3,11 +3,11 @@ using System.Numerics;
 namespace Torc.Base;
 
 /// <summary>
-/// Counts durations so that every percentile is within 1/256 of the truth, whatever the range: the idea of HdrHistogram
-/// (Gil Tene). Values below 512 have a bucket each; above, each power of two is divided into 256 equal buckets, so a bucket
-/// is never wider than 1/256 of the values in it. Not from several threads; histograms of several threads are added up.
+/// A histogram of durations whose percentiles have a relative error of at most 1/256, as in Gil Tene's HdrHistogram.
+/// Each value below 512 has its own bucket. Above that, each power of two is divided into 256 equal buckets. Larger
+/// values than the maximum are clamped. The class is not thread-safe, so keep one histogram per thread and add them up.
 /// <code>
-/// value      0 .. 511      512 .. 1023     1024 .. 2047    ...   up to 2^40 - 1 (18 minutes in ns); longer counts as that
+/// value      0 .. 511      512 .. 1023     1024 .. 2047    ...   up to 2^40 - 1 (18 minutes in ns)
 /// bucket     0 .. 511      512 .. 767      768 .. 1023     ...
 /// width      1             2               4
 /// </code>
@@ -24,7 +24,7 @@ public sealed class LogLinearHistogram
 
     public long Count { get; private set; }
 
-    /// <summary>The greatest value added, exactly; 0 when there is none.</summary>
+    /// <summary>The exact maximum of the added values, or 0 if the histogram is empty.</summary>
     public long Max { get; private set; }
 
     public double Mean => Count == 0 ? 0 : _sum / Count;
@@ -57,8 +57,8 @@ public sealed class LogLinearHistogram
     }
 
     /// <summary>
-    /// The smallest value that at least the given share (0 to 1) of all values do not exceed, rounded up to the greatest of its
-    /// bucket; 0 when there are none.
+    /// Returns the value at the given quantile (0 to 1), rounded up to its bucket's upper bound, or 0 if the histogram
+    /// is empty.
     /// </summary>
     public long Percentile(double share)
     {

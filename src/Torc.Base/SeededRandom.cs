@@ -55,7 +55,7 @@ public sealed class SeededRandom
     /// <summary>Uniform in [0, 1).</summary>
     public double Unit() => (Next() >> 11) * (1.0 / (1UL << 53));
 
-    /// <summary>The time until something happens that comes at any moment, in the unit of <paramref name="mean"/>.</summary>
+    /// <summary>Draws from an exponential distribution, such as the time between events of a Poisson process.</summary>
     public double Exponential(double mean) => -Math.Log(1 - Unit()) * mean;
 
     public bool Chance(double probability) => Unit() < probability;

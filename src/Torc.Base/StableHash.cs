@@ -46,7 +46,7 @@ public static class StableHash
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Combine(ulong hash, ulong word) => Avalanche(MergeRound(hash, word) + Prime5);
 
-    /// <summary>The same for several hashes at once.</summary>
+    /// <summary>The vectorized form of Combine, which mixes one word into each of several hashes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector<ulong> Combine(Vector<ulong> hashes, Vector<ulong> words)
     {

@@ -2,12 +2,15 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Base;
 
-/// <summary>Numbers of up to 63 bits, seven in each byte, the lowest first. A set high bit says that more follow. Each number has one spelling.</summary>
+/// <summary>
+/// Variable-length integers of up to 63 bits (LEB128). Each byte holds seven bits, least significant first, and its
+/// high bit is set if more bytes follow. Only the shortest encoding of a number is valid.
+/// </summary>
 public static class Varint
 {
     public const int BytesMax = 9;
 
-    /// <summary>Any other spelling fails the reader.</summary>
+    /// <summary>Reads a number. An overlong encoding puts the reader into its failed state.</summary>
     public static ulong Read(scoped ref ByteReader from)
     {
         ulong value = 0;
@@ -74,7 +77,7 @@ public static class Varint
         return length;
     }
 
-    /// <summary>Bytes that have their length in front.</summary>
+    /// <summary>Reads a length-prefixed byte string.</summary>
     public static ReadOnlySpan<byte> ReadBytes(scoped ref ByteReader from)
     {
         ulong length = Read(ref from);

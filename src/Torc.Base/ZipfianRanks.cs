@@ -7,7 +7,7 @@ namespace Torc.Base;
 /// </summary>
 public sealed class ZipfianRanks
 {
-    /// <summary>YCSB's skew.</summary>
+    /// <summary>The default exponent of the YCSB benchmark.</summary>
     public const double ExponentDefault = 0.99;
 
     private const int ExactTermsMax = 10_000;

@@ -3,7 +3,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands;
 
-/// <summary>The HELP subcommand of a container, in Redis' layout.</summary>
+/// <summary>The HELP subcommand of a container command, such as CLIENT or CONFIG, in Redis's layout.</summary>
 internal static class HelpCommand
 {
     /// <param name="lines">A line per subcommand, and indented lines that explain it.</param>

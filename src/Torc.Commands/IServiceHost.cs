@@ -11,12 +11,12 @@ namespace Torc.Commands;
 /// </summary>
 public interface IServiceHost
 {
-    /// <summary>Null if SQL is not available.</summary>
+    /// <summary>Runs SQL statements. Null if SQL is not available.</summary>
     ISqlRunner? Sql { get; }
 
-    /// <summary>Null if no backup destination is configured.</summary>
+    /// <summary>Runs TORC.BACKUP. Null if no backup destination is configured.</summary>
     IBackupDispatcher? Backups { get; }
 
-    /// <summary>Null if MIGRATE and SYNC are not available.</summary>
+    /// <summary>Runs MIGRATE and SYNC. Null if they are not available.</summary>
     ITransferRunner? Transfers { get; }
 }

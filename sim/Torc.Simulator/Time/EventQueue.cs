@@ -3,16 +3,18 @@ using Torc.Base;
 namespace Torc.Simulator.Time;
 
 /// <summary>
-/// Virtual time: events run in the order of (time, order of scheduling), on one thread, and time jumps from one event to the
-/// next. <see cref="Hash"/> covers the time and label of every event run and every word observed, so that two runs
-/// with the same hash were the same run. Nothing here reads a real clock.
+/// The simulator's virtual time. Events run on one thread, ordered by time and then by scheduling order, and the clock
+/// jumps from one event to the next. <see cref="Hash"/> covers the time and label of every executed event and every
+/// observed value, so two runs with the same hash are identical. This class never reads a real clock.
 /// </summary>
 public sealed class EventQueue
 {
     private readonly PriorityQueue<ScheduledEvent, (long AtMicros, long Sequence)> _events = new();
     private long _sequence;
 
-    /// <summary>Microseconds of true time since the run began.</summary>
+    /// <summary>
+    /// Virtual microseconds since the run began. This is the true time, from which node clocks may deviate.
+    /// </summary>
     public long NowMicros { get; private set; }
 
     public ulong Hash { get; private set; }
@@ -21,7 +23,10 @@ public sealed class EventQueue
 
     public int Count => _events.Count;
 
-    /// <summary>Runs <paramref name="action"/> after a delay. <paramref name="label"/> goes into the hash: a kind and a subject.</summary>
+    /// <summary>
+    /// Runs <paramref name="action"/> after a delay. <paramref name="label"/> identifies the event's kind and subject,
+    /// and is mixed into the hash.
+    /// </summary>
     public ScheduledEvent After(long delayMicros, ulong label, Action action) => At(NowMicros + delayMicros, label, action);
 
     public ScheduledEvent At(long atMicros, ulong label, Action action)
@@ -32,12 +37,14 @@ public sealed class EventQueue
         return scheduled;
     }
 
-    /// <summary>Mixes what an event brought about into the hash.</summary>
+    /// <summary>Mixes an event's result into the hash.</summary>
     public void Observe(ulong word) => Hash = StableHash.Combine(Hash, word);
 
     public void Observe(ReadOnlySpan<byte> bytes) => Observe(StableHash.Hash64(bytes));
 
-    /// <summary>Runs the next event; false when there is none at or before <paramref name="untilMicros"/>.</summary>
+    /// <summary>
+    /// Runs the next event. Returns false if no event is due at or before <paramref name="untilMicros"/>.
+    /// </summary>
     public bool RunNext(long untilMicros = long.MaxValue)
     {
         while (_events.TryPeek(out ScheduledEvent? next, out (long AtMicros, long Sequence) place))
@@ -57,7 +64,7 @@ public sealed class EventQueue
         return false;
     }
 
-    /// <summary>Runs everything up to a time, and makes that the present.</summary>
+    /// <summary>Runs all events up to the given time, and advances the clock to that time.</summary>
     public void RunUntil(long untilMicros)
     {
         while (RunNext(untilMicros))
@@ -67,7 +74,7 @@ public sealed class EventQueue
     }
 }
 
-/// <summary>An event to come; cancelled ones never run and leave no trace in the hash.</summary>
+/// <summary>A pending event. A canceled event never runs and does not affect the hash.</summary>
 public sealed class ScheduledEvent(ulong label, Action action)
 {
     private Action? _action = action;

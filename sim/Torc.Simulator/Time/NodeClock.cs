@@ -3,8 +3,8 @@ using Torc.Base;
 namespace Torc.Simulator.Time;
 
 /// <summary>
-/// The two clocks of one machine as its processes see them: a monotonic one that runs at a slightly wrong rate, and a wall clock
-/// that also stands wrong and can be made to jump. True time is the queue's.
+/// The two clocks of a simulated machine: a monotonic clock that drifts, and a wall clock that also has an offset and
+/// can jump. The event queue supplies the true time.
 /// </summary>
 public sealed class NodeClock(EventQueue queue, long epochWallMs)
 {
@@ -37,7 +37,9 @@ public sealed class NodeClock(EventQueue queue, long epochWallMs)
 
     public static long TrueWallMs(long trueMicros, long epochWallMs) => epochWallMs + trueMicros / Instant.MicrosPerMs;
 
-    /// <summary>The rate error from now on; a good crystal is within 50, a bad one 500.</summary>
+    /// <summary>
+    /// Sets the clock's drift from now on. A good crystal is within 50 ppm, and a bad one within 500 ppm.
+    /// </summary>
     public void SetDrift(long partsPerMillion)
     {
         _monotonicAtRateChange = MonotonicMicros;
@@ -45,9 +47,9 @@ public sealed class NodeClock(EventQueue queue, long epochWallMs)
         _driftPartsPerMillion = partsPerMillion;
     }
 
-    /// <summary>Moves the wall clock, forward or back; the monotonic one does not notice.</summary>
+    /// <summary>Steps the wall clock forward or backward, without affecting the monotonic clock.</summary>
     public void Jump(long milliseconds) => _wallOffsetMicros += milliseconds * Instant.MicrosPerMs;
 
-    /// <summary>Sets the wall clock right (as NTP does after a heal).</summary>
+    /// <summary>Resets the wall clock to the true time, as NTP does once faults have healed.</summary>
     public void Correct() => _wallOffsetMicros = queue.NowMicros - MonotonicMicros;
 }

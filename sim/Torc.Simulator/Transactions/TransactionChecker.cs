@@ -6,19 +6,25 @@ namespace Torc.Simulator.Transactions;
 /// Invariant 12: one serial order of whole transactions, consistent with real time, explains every reply on a group of
 /// keys. A transaction without a reply is applied entirely or not at all, whatever partitions its keys are in.
 /// </summary>
+/// <param name="holdsUntilMicros">
+/// Given a group and the time of its first use, returns the time until which no fault can have destroyed its
+/// acknowledged writes. Later replies are not checked.
+/// </param>
 internal sealed class TransactionChecker(Func<string, long, long> holdsUntilMicros)
 {
     private const int Invariant = 12;
     private const int StepsMax = 1_000_000;
 
-    /// <summary>Groups whose order was not found within the steps allowed.</summary>
+    /// <summary>The number of groups for which the search for a serial order reached its step limit.</summary>
     public int TooHard { get; private set; }
 
     public int Groups { get; private set; }
 
     public IEnumerable<Violation> Check(History history)
     {
-        foreach (IGrouping<string, Operation> group in history.Operations.GroupBy(static unit => unit.Key, StringComparer.Ordinal).OrderBy(static group => group.Key, StringComparer.Ordinal))
+        foreach (IGrouping<string, Operation> group in history.Operations
+            .GroupBy(static unit => unit.Key, StringComparer.Ordinal)
+            .OrderBy(static group => group.Key, StringComparer.Ordinal))
         {
             Groups++;
             Operation[] units = [.. group];

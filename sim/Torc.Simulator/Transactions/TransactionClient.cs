@@ -6,7 +6,7 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Transactions;
 
-/// <summary>A client that sends one unit of commands after the other, at any node.</summary>
+/// <summary>A simulated client that sends transactions one after another, to any node.</summary>
 internal sealed class TransactionClient
 {
     private const double LeaveChance = 0.02;
@@ -22,27 +22,29 @@ internal sealed class TransactionClient
     private int _planned;
     private bool _stopped;
 
-    /// <param name="context">Shared by such clients.</param>
-    /// <param name="workload">What they do.</param>
-    /// <param name="history">Takes the units, each with the name of its group for a key.</param>
-    /// <param name="index">Which client this is.</param>
-    /// <param name="random">Its own generator.</param>
-    /// <param name="isDropped">Units, by number, that a shrunk run leaves out.</param>
+    /// <param name="context">The environment shared by all simulated clients.</param>
+    /// <param name="workload">The parameters of the generated transactions.</param>
+    /// <param name="history">Records each transaction, using the name of its key group as the key.</param>
+    /// <param name="index">This client's number.</param>
+    /// <param name="random">This client's own random generator.</param>
+    /// <param name="isDropped">
+    /// Whether the transaction with a given number was removed while shrinking a failed run.
+    /// </param>
     public TransactionClient(CallerContext context, TransactionWorkload workload, History history, int index, SeededRandom random, Func<int, bool> isDropped)
     {
         (_context, _workload, _history, _index, _random, _isDropped) = (context, workload, history, index, random, isDropped);
         _caller = new Caller(context, index, random.Fork("connections"));
     }
 
-    /// <summary>All groups were read that it was asked for.</summary>
+    /// <summary>Whether all groups passed to <see cref="Read"/> have been read.</summary>
     public bool IsDone { get; private set; } = true;
 
     public void Start() => Pause();
 
-    /// <summary>Begins nothing new; what is unanswered may still be answered.</summary>
+    /// <summary>Stops sending new transactions. Replies to pending transactions may still arrive.</summary>
     public void Stop() => _stopped = true;
 
-    /// <summary>After the run: reads groups until each was answered.</summary>
+    /// <summary>Reads the final state of the key groups after the run, retrying each read until it succeeds.</summary>
     public void Read(IReadOnlyList<string> groups)
     {
         foreach (string group in groups)
@@ -60,7 +62,7 @@ internal sealed class TransactionClient
                 if (unit.Outcome == OperationOutcome.Done)
                     _toRead.Dequeue();
                 else
-                    _caller.Leave(); // the node may be no member any more
+                    _caller.Leave(); // the node may have left the cluster
                 _caller.After(unit.Outcome == OperationOutcome.Done ? 0 : RetryMicros, ReadNext);
             }));
         }
@@ -105,7 +107,7 @@ internal sealed class TransactionClient
                 Run([plan.With([.. replies[1..].Select(TransactionReplies.TextOf)])], _ => Pause());
                 return;
             }
-            _caller.Leave(); // what was watched is forgotten
+            _caller.Leave(); // disconnecting clears the watched keys
             Pause();
         });
     }

@@ -6,7 +6,7 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Transactions;
 
-/// <summary>All clients of a run that send units of commands, and what they were told.</summary>
+/// <summary>All transaction clients of a simulation run, and the history of their requests and replies.</summary>
 internal sealed class TransactionClients
 {
     private readonly History _history;
@@ -20,7 +20,9 @@ internal sealed class TransactionClients
         _history = new History(plan.Settings.ReplicationFactor, epochWallMs);
         _reader = new TransactionClient(context, plan.Settings.Units, _history, Reader, random.Fork("reader"), static _ => false);
         foreach (int client in plan.Clients.Where(RunPlan.SendsUnits))
-            _clients.Add(new TransactionClient(context, WorkloadOf(plan.Settings), _history, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
+            _clients.Add(new TransactionClient(
+                context, WorkloadOf(plan.Settings), _history, client, random.Fork($"client {client}"),
+                number => plan.IsDropped(client, number)));
     }
 
     public IReadOnlyList<Operation> Units => _history.Operations;
@@ -28,7 +30,7 @@ internal sealed class TransactionClients
     /// <summary>The groups of keys that were used.</summary>
     public string[] Groups => [.. _history.Operations.Select(static unit => unit.Key).Distinct().Order(StringComparer.Ordinal)];
 
-    /// <summary>Every group was read that was asked for after the run.</summary>
+    /// <summary>Whether the final reads after the run have finished.</summary>
     public bool IsDone => _reader.IsDone;
 
     public void Start() => _clients.ForEach(static client => client.Start());

@@ -4,18 +4,19 @@ using Torc.Simulator.Checkers;
 namespace Torc.Simulator.Transactions;
 
 /// <summary>
-/// What a unit of commands does to the keys of its group. Its text has the commands with <c>;</c> between them, and so has its answer: <c>INCRBY a -3;INCRBY b 3</c>.
-/// <c>EXPECT a 5</c> stands for a watched key: the others run only when that is what it holds.
+/// The reference model of a transaction's effect on its group of keys. A transaction is written as commands separated
+/// by <c>;</c>, such as <c>INCRBY a -3;INCRBY b 3</c>, and its replies are joined the same way. <c>EXPECT a 5</c>
+/// models a watched key: the other commands run only if the key has that value.
 /// </summary>
 internal static class TransactionModel
 {
-    /// <summary>The answer of a transaction that ran no command, since a watched key was changed.</summary>
+    /// <summary>The reply of a transaction that did not run because a watched key had changed.</summary>
     public const string Aborted = "aborted";
 
-    /// <summary>Null, and the answer to a RENAME of nothing.</summary>
+    /// <summary>The model's notation for a null reply, and for the error from renaming a missing key.</summary>
     public const string Nil = "-", NoSuchKey = "none";
 
-    /// <summary>The answer and the next state.</summary>
+    /// <summary>Runs a transaction on a serialized state, and returns the expected reply and the next state.</summary>
     public static (string Answer, string? Next) Run(Operation unit, string? text)
     {
         if (unit.Answer == Aborted)
@@ -44,7 +45,10 @@ internal static class TransactionModel
                 state[words[1]] = words[2];
                 return "OK";
             case "INCRBY":
-                return state[words[1]] = (long.Parse(value ?? "0", CultureInfo.InvariantCulture) + long.Parse(words[2], CultureInfo.InvariantCulture)).ToString(CultureInfo.InvariantCulture);
+                return state[words[1]] =
+                    (long.Parse(value ?? "0", CultureInfo.InvariantCulture)
+                    + long.Parse(words[2], CultureInfo.InvariantCulture))
+                    .ToString(CultureInfo.InvariantCulture);
             case "RENAME" when value is null:
                 return NoSuchKey;
             case "RENAME":
@@ -81,7 +85,7 @@ internal static class TransactionModel
         }
     }
 
-    /// <summary>The members of a set as its text; null when there are none.</summary>
+    /// <summary>Serializes the members of a set in sorted order. Returns null for an empty set.</summary>
     public static string? Members(IEnumerable<string> members) => string.Join(',', members.Order(StringComparer.Ordinal)) is { Length: > 0 } text ? text : null;
 
     private static int Push(TransactionState state, string key, string element)

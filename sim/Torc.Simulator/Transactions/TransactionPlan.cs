@@ -10,7 +10,7 @@ internal enum TransactionForm
     Script,
 }
 
-/// <summary>The kinds of groups. Each exists once with a hash tag and once without.</summary>
+/// <summary>The kinds of key groups. Each kind exists once with a hash tag and once without.</summary>
 internal enum GroupKind
 {
     Accounts,
@@ -21,7 +21,9 @@ internal enum GroupKind
 
 /// <summary>One transaction or command on a group of keys. <see cref="TransactionDraws"/> chooses them.</summary>
 /// <param name="Group">The group's name: "u", its number, a dot and a generation. Even numbers have a hash tag.</param>
-/// <param name="Commands">In the notation of <see cref="TransactionModel"/>, where each key is one letter.</param>
+/// <param name="Commands">
+/// The commands in the notation of <see cref="TransactionModel"/>, where each key is one letter.
+/// </param>
 /// <param name="Form">How the commands are sent.</param>
 internal sealed record TransactionPlan(string Group, string Commands, TransactionForm Form)
 {

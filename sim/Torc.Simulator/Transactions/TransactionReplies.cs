@@ -5,16 +5,16 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Transactions;
 
-/// <summary>What replies say about a unit, in the words of <see cref="TransactionModel"/>.</summary>
+/// <summary>Translates replies into transaction outcomes, in the notation of <see cref="TransactionModel"/>.</summary>
 internal static class TransactionReplies
 {
     private const string NoSuchKey = "ERR no such key";
 
-    /// <summary>Completes a unit; false when it cannot have been answered so.</summary>
-    /// <param name="unit">To complete.</param>
-    /// <param name="form">How it was sent.</param>
+    /// <summary>Records a transaction's outcome. Returns false if the reply is an unexpected error.</summary>
+    /// <param name="unit">The transaction to complete.</param>
+    /// <param name="form">How the transaction was sent.</param>
     /// <param name="last">The reply to its last request, or null if there is none.</param>
-    /// <param name="nowMicros">When they came.</param>
+    /// <param name="nowMicros">The time at which the reply arrived.</param>
     public static bool TryComplete(Operation unit, TransactionForm form, RespValue? last, long nowMicros)
     {
         if (last is null)
@@ -28,7 +28,7 @@ internal static class TransactionReplies
             History.Complete(unit, OperationOutcome.Unknown, nowMicros);
             return true;
         }
-        // A command of a transaction that is not taken lets EXEC refuse all.
+        // If a command is rejected while it is being queued, EXEC rejects the whole transaction.
         if (word == "EXECABORT" || ReplyReading.IsRefusal(word))
         {
             History.Complete(unit, OperationOutcome.Refused, nowMicros);

@@ -1,6 +1,6 @@
 namespace Torc.Simulator.Transactions;
 
-/// <summary>The values of a group's keys, which the order search handles as one text.</summary>
+/// <summary>The values of a group's keys. The search for a serial order stores this state as a single string.</summary>
 internal sealed class TransactionState
 {
     private readonly SortedDictionary<string, string> _entries = new(StringComparer.Ordinal);
@@ -23,7 +23,7 @@ internal sealed class TransactionState
         }
     }
 
-    /// <summary>Null if no key exists.</summary>
+    /// <summary>Serializes the state. Returns null if no key exists.</summary>
     public override string? ToString() =>
         _entries.Count == 0 ? null : string.Join(' ', _entries.Select(static entry => $"{entry.Key}={entry.Value}"));
 }

@@ -2,12 +2,15 @@ using Torc.Base;
 
 namespace Torc.Simulator.Transactions;
 
-/// <summary>What clients do that send units of commands.</summary>
+/// <summary>The parameters of the simulated clients that send transactions to small groups of keys.</summary>
 public sealed record TransactionWorkload
 {
     private const int GroupNumbers = 8;
 
-    /// <summary>On one group, when nothing delays them: more have too many orders to search them all.</summary>
+    /// <summary>
+    /// The mean number of transactions per group if nothing delays them. A longer history would have too many possible
+    /// orders for the checker to search.
+    /// </summary>
     private const int UnitsMean = 30;
 
     private const long GroupLifeMicrosMax = 3_000_000;
@@ -25,13 +28,13 @@ public sealed record TransactionWorkload
 
     public int Clients { get; init; } = 4;
 
-    /// <summary>Mean pause of a client between two units, in microseconds.</summary>
+    /// <summary>A client's mean pause between two transactions, in microseconds.</summary>
     public long PauseMeanMicros { get; init; } = 30_000;
 
-    /// <summary>A client gives an answer up after this and connects again, in milliseconds.</summary>
+    /// <summary>How long a client waits for a reply before it reconnects, in milliseconds.</summary>
     public long PatienceMs { get; init; } = 6_000;
 
-    /// <summary>Groups get new names after this long.</summary>
+    /// <summary>How long a group is used before clients switch to fresh keys, which keeps each history short.</summary>
     public long GroupLifeMicros => Math.Min(GroupLifeMicrosMax, UnitsMean * PauseMeanMicros * Groups.Count / Math.Max(1, Clients));
 
     public static TransactionWorkload Draw(SeededRandom random) => new()

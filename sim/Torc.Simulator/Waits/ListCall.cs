@@ -2,7 +2,7 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Waits;
 
-/// <summary>A push of one element, or a command that takes one and waits for it. Times are true (virtual) microseconds.</summary>
+/// <summary>A recorded push or blocking pop of one list element. Times are in virtual microseconds.</summary>
 internal sealed class ListCall(int client, string[] lists, long invokedMicros)
 {
     public int Client => client;
@@ -11,17 +11,17 @@ internal sealed class ListCall(int client, string[] lists, long invokedMicros)
 
     public long InvokedMicros => invokedMicros;
 
-    /// <summary>Null: it takes.</summary>
+    /// <summary>The pushed element, or null if the call is a pop.</summary>
     public string? Pushed { get; init; }
 
-    /// <summary>What it took, and from where.</summary>
+    /// <summary>The popped element and the list that it came from.</summary>
     public (string List, string Element)? Taken { get; set; }
 
     public OperationOutcome Outcome { get; set; } = OperationOutcome.Pending;
 
     public long AnsweredMicros { get; set; } = long.MaxValue;
 
-    /// <summary>It may have had an effect of which nobody was told.</summary>
+    /// <summary>Whether the outcome is unknown, so the call may or may not have taken effect.</summary>
     public bool IsOpen => Outcome is OperationOutcome.Pending or OperationOutcome.Unknown;
 
     public override string ToString() =>

@@ -6,7 +6,7 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Waits;
 
-/// <summary>A client that pushes to lists, or takes from them and waits when there is nothing.</summary>
+/// <summary>A simulated client that either pushes to lists or pops from them with BLPOP and BRPOP.</summary>
 internal sealed class ListClient(CallerContext context, WaitWorkload workload, List<ListCall> calls, int index, SeededRandom random, Func<int, bool> isDropped)
 {
     private const long PatienceMicros = 12_000_000, ImpatienceMicros = 700_000;
@@ -59,7 +59,7 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
     private void Send(ListCall call, string[] command)
     {
         calls.Add(call);
-        // Some leave while they wait: nothing is to go to them.
+        // Some clients disconnect while they are blocked, to check that no element is delivered to them afterward.
         _caller.Call([command], random.Chance(LeaveChance) ? ImpatienceMicros : PatienceMicros, replies =>
         {
             if (!ListReplies.TryComplete(call, replies?[0], context.Queue.NowMicros))
@@ -71,13 +71,13 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
     private static string ListAt(int list) => string.Create(CultureInfo.InvariantCulture, $"q{list}");
 }
 
-/// <summary>What replies say about a call.</summary>
+/// <summary>Translates replies into the outcomes of list calls.</summary>
 internal static class ListReplies
 {
-    /// <summary>False when it cannot have been answered so.</summary>
-    /// <param name="call">To complete.</param>
-    /// <param name="reply">Null: there is none.</param>
-    /// <param name="nowMicros">When it came.</param>
+    /// <summary>Records a call's outcome. Returns false if the reply is not valid for the command.</summary>
+    /// <param name="call">The call to complete.</param>
+    /// <param name="reply">The reply, or null if none arrived.</param>
+    /// <param name="nowMicros">The time at which the reply arrived.</param>
     public static bool TryComplete(ListCall call, RespValue? reply, long nowMicros)
     {
         string word = reply is { IsError: true } ? reply.Text.Split(' ')[0] : "";

@@ -6,17 +6,26 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Waits;
 
-/// <summary>All clients of a run that push to lists and wait for their elements, what came of it, and a trial of their order when all is well again.</summary>
+/// <summary>
+/// All clients of a simulation run that push to lists and block on them, and the history of their calls. After faults
+/// have healed, a <see cref="ServingTrial"/> checks that blocked clients are served in arrival order.
+/// </summary>
 internal sealed class ListClients
 {
     private const int Reader = 399;
     private const long PatienceMicros = 5_000_000, RetryMicros = 50_000;
 
-    /// <summary>Clocks that differ by more do not say who came first: then all clients of the trial are at one node.</summary>
+    /// <summary>
+    /// With a larger clock error, nodes cannot determine which client blocked first, so all clients of the trial
+    /// connect to the same node.
+    /// </summary>
     private const long ClockErrorMsMax = 50;
     private const long SpacingMicrosMin = 50_000;
 
-    /// <summary>Mean delays that a command surely needs to come to its node, and to wait at the coordinator.</summary>
+    /// <summary>
+    /// Upper bounds, in multiples of the mean delay, on the time that a command needs to reach its node and to join the
+    /// wait queue at the coordinator.
+    /// </summary>
     private const int DelaysToNode = 10, DelaysToWait = 30;
 
     private readonly CallerContext _context;
@@ -34,24 +43,26 @@ internal sealed class ListClients
         (_context, _random, _settings) = (context, random, plan.Settings);
         _reader = new Caller(context, Reader, random.Fork("reader"));
         foreach (int client in plan.Clients.Where(static client => client is >= RunPlan.FirstWaitingClient and < RunPlan.FirstCountingClient))
-            _clients.Add(new ListClient(context, plan.Settings.Waits, _calls, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
+            _clients.Add(new ListClient(
+                context, plan.Settings.Waits, _calls, client, random.Fork($"client {client}"),
+                number => plan.IsDropped(client, number)));
     }
 
     public IReadOnlyList<ListCall> Calls => _calls;
 
-    /// <summary>Nobody waits any more.</summary>
+    /// <summary>Whether no client is waiting for a reply.</summary>
     public bool IsQuiet => _clients.TrueForAll(static client => !client.IsBusy);
 
-    /// <summary>The lists were read after the run, and the trial is over.</summary>
+    /// <summary>Whether the final reads of the lists and the trial have finished.</summary>
     public bool IsDone => _clients.Count == 0 || (_isRead && _trial is { IsDone: true });
 
     public void Start() => _clients.ForEach(static client => client.Start());
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
-    /// <summary>After the run, with all nodes well and all clients quiet.</summary>
-    /// <param name="members">Machines.</param>
-    /// <param name="clockErrorMs">The most that any clock was wrong.</param>
+    /// <summary>Reads the final lists and starts the trial. All nodes must be healthy and all clients idle.</summary>
+    /// <param name="members">The machines of the cluster's members.</param>
+    /// <param name="clockErrorMs">The largest error of any node's clock during the run.</param>
     public void Finish(IReadOnlyList<SimulatedMachine> members, long clockErrorMs)
     {
         if (_clients.Count == 0)
@@ -68,7 +79,7 @@ internal sealed class ListClients
         _trial.Start();
     }
 
-    /// <param name="mayHaveLost">Whether nodes may have lost what was acknowledged of a list.</param>
+    /// <param name="mayHaveLost">Whether a fault may have destroyed acknowledged writes to a given list.</param>
     public IEnumerable<Violation> Check(Func<string, bool> mayHaveLost)
     {
         foreach (string list in _left.Keys.Where(mayHaveLost).ToArray())
@@ -87,7 +98,7 @@ internal sealed class ListClients
                 if (isAnswered)
                     _left[lists[next]] = [.. replies![0].Items.Select(static element => element.Text)];
                 else
-                    _reader.Leave(); // the node may be no member any more
+                    _reader.Leave(); // the node may have left the cluster
                 _reader.After(isAnswered ? 1 : RetryMicros, () => Read(lists, isAnswered ? next + 1 : next));
             }));
         }

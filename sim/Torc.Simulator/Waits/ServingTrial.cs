@@ -7,8 +7,9 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Waits;
 
 /// <summary>
-/// Invariant 14, once all nodes are well again: several clients begin to wait for one list, one after the other; then as many elements come as there are clients. Each is to get the element of its
-/// place, soon.
+/// Checks invariant 14 after faults have healed: blocked clients are served promptly and in arrival order. Several
+/// clients block on one list, one after another, and then one element per client is pushed. The nth client must receive
+/// the nth element.
 /// </summary>
 internal sealed class ServingTrial
 {
@@ -16,7 +17,10 @@ internal sealed class ServingTrial
     private const int FirstClient = 400;
     private const long PatienceMicros = 60_000_000;
 
-    /// <summary>A wait is asked for again every 1.5 seconds at the latest; whoever needs that for each element was not woken.</summary>
+    /// <summary>
+    /// The time limit for serving all clients. A node renews a blocked client's wait at least every 1.5 seconds, which
+    /// also finds new elements. If wakeups are lost and each element needs a renewal, this limit is exceeded.
+    /// </summary>
     private const long ServedMicrosMax = 4_000_000;
     private const long QuickMicrosMax = 1_200_000;
 
@@ -30,9 +34,9 @@ internal sealed class ServingTrial
     private long _pushedMicros = long.MaxValue;
     private bool _isVoid;
 
-    /// <param name="context">Shared by callers.</param>
-    /// <param name="machines">Members.</param>
-    /// <param name="random">For the places of clients.</param>
+    /// <param name="context">The environment shared by all simulated clients.</param>
+    /// <param name="machines">The machines of the cluster's members.</param>
+    /// <param name="random">Chooses the list's name and seeds the clients.</param>
     public ServingTrial(CallerContext context, IReadOnlyList<SimulatedMachine> machines, SeededRandom random)
     {
         (_context, _machines) = (context, machines);
@@ -42,19 +46,27 @@ internal sealed class ServingTrial
         _queue = new WaitQueueWatch(context, _list, Waiters);
     }
 
-    /// <summary>Between two clients: clocks of nodes differ by less, and by their clocks they say who came first.</summary>
+    /// <summary>
+    /// The delay between two clients. It must exceed the clock skew, because nodes order clients by their own clocks.
+    /// </summary>
     public required long SpacingMicros { get; init; }
 
-    /// <summary>Before the elements come.</summary>
+    /// <summary>The delay between the last client's BLPOP and the push.</summary>
     public required long SettlingMicros { get; init; }
 
-    /// <summary>The elements then come as soon as all clients are queued (<see cref="WaitQueueWatch"/>).</summary>
+    /// <summary>
+    /// Whether the cluster spans several sites. If so, the elements are pushed as soon as all clients are queued
+    /// (<see cref="WaitQueueWatch"/>), instead of after a fixed delay.
+    /// </summary>
     public required bool SpansSites { get; init; }
 
-    /// <summary>All are served before the first wait is asked for again. Who is at that just when an element comes may be overtaken.</summary>
+    /// <summary>
+    /// Whether all clients can be served before the first wait is renewed. The order is checked only then, because a
+    /// client may be overtaken if an element arrives during its renewal.
+    /// </summary>
     private bool IsQuick => (Waiters - 1) * SpacingMicros + SettlingMicros < QuickMicrosMax;
 
-    /// <summary>All were served, or had time enough for it.</summary>
+    /// <summary>Whether all clients were served, the time limit has passed, or the push failed.</summary>
     public bool IsDone => _isVoid || Array.TrueForAll(_calls, static call => call is { Outcome: not OperationOutcome.Pending })
         || (_pushedMicros != long.MaxValue && _context.Queue.NowMicros - _pushedMicros > ServedMicrosMax);
 
@@ -68,13 +80,14 @@ internal sealed class ServingTrial
                 continue;
             string expected = Element(index);
             if (call.Outcome == OperationOutcome.Pending)
-                yield return new Violation(Invariant, $"{call}, although {expected} was there for {ServedMicrosMax / 1_000_000} s", _list);
+                yield return new Violation(
+                    Invariant, $"{call}, although {expected} was available for {ServedMicrosMax / 1_000_000} s", _list);
             else if (IsQuick && !IsServedInTurn(index))
-                yield return new Violation(Invariant, $"{call}, which came as number {index} and was to get {expected}", _list);
+                yield return new Violation(Invariant, $"{call}, but waiter {index} should get {expected}", _list);
         }
     }
 
-    /// <summary>The client has an element of its own, and was not overtaken while it was in the queue.</summary>
+    /// <summary>Whether the client received a distinct element, and was not overtaken while it was queued.</summary>
     private bool IsServedInTurn(int index)
     {
         string[] pushed = [.. Enumerable.Range(0, Waiters).Select(Element)];
@@ -85,7 +98,9 @@ internal sealed class ServingTrial
 
     private static string Element(int index) => string.Create(CultureInfo.InvariantCulture, $"e{index}");
 
-    /// <summary>All have connections before the first waits, so that none is late.</summary>
+    /// <summary>
+    /// Connects all clients before the first one blocks, so that connection delays cannot reorder them.
+    /// </summary>
     private void Connect(int index)
     {
         Caller caller = index < Waiters ? _callers[index] : _pusher;
@@ -117,6 +132,7 @@ internal sealed class ServingTrial
     private void Push() => _pusher.Call([["RPUSH", _list, .. Enumerable.Range(0, Waiters).Select(Element)]], PatienceMicros, replies =>
     {
         _pushedMicros = _context.Queue.NowMicros;
-        _isVoid = replies is null || replies[0].IsError; // some runs have disks and networks that are too slow for their time limits
+        // The push can fail because some runs have disks and networks that are too slow for their timeouts.
+        _isVoid = replies is null || replies[0].IsError;
     });
 }

@@ -6,8 +6,9 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Waits;
 
 /// <summary>
-/// Watches the clients of a <see cref="ServingTrial"/> at their list's coordinator. Between distant sites, a trial
-/// outlasts a wait, and a client is missing from the queue while its wait is being renewed.
+/// Watches the blocked clients of a <see cref="ServingTrial"/> at their list's coordinator. A client's entry in the
+/// wait queue expires periodically, and the client is missing from the queue until its node renews the entry. Between
+/// distant sites, a trial lasts long enough for this to happen.
 /// </summary>
 internal sealed class WaitQueueWatch(CallerContext context, string list, int clients)
 {
@@ -15,12 +16,15 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
 
     private readonly byte[] _key = Encoding.ASCII.GetBytes(list);
     private readonly HashSet<ulong> _expired = [];
-    private ulong[] _lockIds = []; // by the time at which their clients began to wait
+    private ulong[] _lockIds = []; // ordered by the time at which their clients blocked
 
-    /// <summary>Whether the wait of the client in this place expired before the client's turn came.</summary>
+    /// <summary>Whether the wait of the client at this queue position expired before the client was served.</summary>
     public bool WasRenewed(int place) => place < _lockIds.Length && _expired.Contains(_lockIds[place]);
 
-    /// <summary>Continues when all clients are in the queue. If they never are, none counts as renewed.</summary>
+    /// <summary>
+    /// Calls <paramref name="next"/> once all clients are queued, or after a timeout. After a timeout, no wait counts
+    /// as renewed.
+    /// </summary>
     public void AwaitAll(Action next, long waitedMicros = 0)
     {
         LockOperation[] waits = [.. Waits().Select(static wait => wait.Operation)];

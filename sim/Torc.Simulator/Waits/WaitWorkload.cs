@@ -2,15 +2,17 @@ using Torc.Base;
 
 namespace Torc.Simulator.Waits;
 
-/// <summary>What clients do that wait for elements of lists, and those that push them.</summary>
+/// <summary>
+/// The parameters of the simulated clients that push to lists and pop from them with blocking commands.
+/// </summary>
 public sealed record WaitWorkload
 {
     public static WaitWorkload None { get; } = new() { Clients = 0 };
 
-    /// <summary>Those with even numbers take, the others push.</summary>
+    /// <summary>The number of clients. Even-numbered clients pop, and odd-numbered clients push.</summary>
     public int Clients { get; init; } = 5;
 
-    /// <summary>Lists that they share.</summary>
+    /// <summary>The number of lists that the clients share.</summary>
     public int Lists { get; init; } = 2;
 
     /// <summary>Mean pause of a client between two commands, in microseconds.</summary>

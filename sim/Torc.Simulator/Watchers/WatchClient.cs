@@ -8,14 +8,19 @@ using Torc.Simulator.Runs;
 namespace Torc.Simulator.Watchers;
 
 /// <summary>
-/// Keeps a copy of a prefix by TORC.WATCH. It leaves its node now and then, stays away, and goes on at another. After each answer its documents are judged as those of a query.
-/// Invariant 19: when all is healed and nobody writes, its copy comes to be what reads of the keys give.
+/// A simulated client that mirrors the keys with a prefix through TORC.WATCH. It occasionally disconnects, pauses and
+/// resumes at another node. After each complete reply, its documents are checked like a search result.
+/// Invariant 19: once faults have healed and writes have stopped, the local copy converges to the stored values.
 /// </summary>
 internal sealed class WatchClient(CallerContext context, int index, string prefix, SeededRandom random, IndexClients documents)
 {
     private const long PatienceMicros = 15_000_000, AwayMeanMicros = 3_000_000;
 
-    private static readonly string[] Errors = ["TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "ERR 'torc.watch' requires cluster level", "ERR unknown command"];
+    private static readonly string[] Errors =
+    [
+        "TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "ERR 'torc.watch' requires cluster level",
+        "ERR unknown command"
+    ];
 
     private readonly Caller _caller = new(context, index, random.Fork("connections"));
     private readonly SortedDictionary<string, (string Type, string Value)> _copy = new(StringComparer.Ordinal);
@@ -24,18 +29,22 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
 
     public long Answers { get; private set; }
 
-    /// <summary>Answers that began with all keys again, the first one included.</summary>
+    /// <summary>The number of replies that restarted with a full snapshot, including the first reply.</summary>
     public long Resets { get; private set; }
 
-    /// <summary>How its copy differs from the store; null when a comparison has found nothing.</summary>
+    /// <summary>
+    /// Describes how the local copy differs from the store, or is null if the last comparison matched.
+    /// </summary>
     public string? Difference { get; private set; } = "it was not compared";
 
     public void Start() => _caller.After(1 + (long)random.Exponential(20_000), () => _caller.Connect(PatienceMicros, Watch));
 
-    /// <summary>From now on it compares after each answer, until nothing differs.</summary>
+    /// <summary>Starts comparing the local copy with the store after each reply, until they match.</summary>
     public void Compare() => _compares = true;
 
-    /// <summary>Sets and hashes have any order.</summary>
+    /// <summary>
+    /// Formats a value for comparison. Sets and hashes are sorted, because their order is unspecified.
+    /// </summary>
     private static string TextOf(string type, RespValue value) => value.Kind != RespKind.Array ? Convert.ToHexString(value.Bytes.Span)
         : string.Join(' ', type == "hash" ? value.Items.Chunk(2).Select(static pair => $"{pair[0].Text}={pair[1].Text}").Order(StringComparer.Ordinal)
             : type == "set" ? value.Items.Select(static item => item.Text).Order(StringComparer.Ordinal) : value.Items.Select(static item => item.Text));
@@ -47,7 +56,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
         "set" => ["SMEMBERS", key],
         "list" => ["LRANGE", key, "0", "-1"],
         "zset" => ["ZRANGE", key, "0", "-1", "WITHSCORES"],
-        _ => ["GET", "no such key"], // a watcher is told no value of it
+        _ => ["GET", "no such key"], // TORC.WATCH sends no value for other types
     };
 
     private void Watch()
@@ -73,7 +82,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
         _caller.After((long)random.Exponential(meanMicros), Start);
     }
 
-    /// <summary>False: more is to come.</summary>
+    /// <summary>Applies a reply to the local copy. Returns false if the server has more changes to send.</summary>
     private bool Take(RespValue answer, long beganMicros)
     {
         (_revision, Answers) = (answer.Items[1].Text, Answers + 1);
@@ -91,20 +100,31 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
         }
         if (answer.Items[5].Integer == 1)
             return false;
-        documents.Judge($"watcher {index}", beganMicros, static _ => true, [.. _copy.Where(static pair => pair.Key.StartsWith(IndexClient.Prefix, StringComparison.Ordinal))
-            .Select(static pair => (pair.Key, long.Parse(pair.Value.Value.Split(' ').First(static field => field.StartsWith("n=", StringComparison.Ordinal))[2..], CultureInfo.InvariantCulture)))]);
+        documents.Judge($"watcher {index}", beganMicros, static _ => true, [.. _copy
+            .Where(static pair => pair.Key.StartsWith(IndexClient.Prefix, StringComparison.Ordinal))
+            .Select(static pair => (pair.Key, long.Parse(
+                pair.Value.Value.Split(' ')
+                    .First(static field => field.StartsWith("n=", StringComparison.Ordinal))[2..],
+                CultureInfo.InvariantCulture)))]);
         return true;
     }
 
+    /// <summary>Returns false if a deliberately injected defect drops this change, to test the checker.</summary>
     private bool IsTold(IReadOnlyList<RespValue> change) =>
         change[1].Text == "none" ? context.Defect != Defect.WatchOmitsDeletes : context.Defect != Defect.WatchOmitsValues || !_copy.ContainsKey(change[0].Text);
 
-    private void ReadAll() => _caller.Call([["KEYS", prefix + "*"], .. _copy.Select(static pair => ReadOf(pair.Key, pair.Value.Type))], PatienceMicros, replies =>
+    private void ReadAll() => _caller.Call(
+        [["KEYS", prefix + "*"], .. _copy.Select(static pair => ReadOf(pair.Key, pair.Value.Type))],
+        PatienceMicros, replies =>
     {
         Difference = replies is null || replies[0].IsError ? $"the keys cannot be listed: {replies?[0]}"
-            : replies[0].Items.Select(static key => key.Text).Except(_copy.Keys).Concat(_copy.Keys.Except(replies[0].Items.Select(static key => key.Text))).FirstOrDefault() is { } odd
+            : replies[0].Items.Select(static key => key.Text).Except(_copy.Keys)
+                .Concat(_copy.Keys.Except(replies[0].Items.Select(static key => key.Text)))
+                .FirstOrDefault() is { } odd
                 ? $"it {(_copy.ContainsKey(odd) ? "still has" : "lacks")} {odd}"
-            : _copy.Zip(replies.Skip(1)).Where(static both => both.First.Value.Value != TextOf(both.First.Value.Type, both.Second)).Select(static both => $"it has another value of {both.First.Key}").FirstOrDefault();
+            : _copy.Zip(replies.Skip(1))
+                .Where(static both => both.First.Value.Value != TextOf(both.First.Value.Type, both.Second))
+                .Select(static both => $"it has another value of {both.First.Key}").FirstOrDefault();
         if (Difference is not null)
             Start();
     });

@@ -25,7 +25,13 @@ internal static class CommandCommand
     [
         new()
         {
-            Name = "command", Arity = -1, Kind = CommandKind.Session, OnSession = OnAll, Flags = Plain, Tips = CommandTips.AnyOrder, Categories = CategoryNames.ConnectionSlow,
+            Name = "command",
+            Arity = -1,
+            Kind = CommandKind.Session,
+            OnSession = OnAll,
+            Flags = Plain,
+            Tips = CommandTips.AnyOrder,
+            Categories = CategoryNames.ConnectionSlow,
             Group = "server", Since = "2.8.13", Complexity = "O(N) for N commands",
             Summary = "Describes the arity, flags and key positions of every command.",
             Subcommands =
@@ -165,11 +171,17 @@ internal static class CommandCommand
         {
             context.Reply.ArrayHeader(2);
             context.Reply.Bulk(context.Arguments[keys[place]]);
-            CommandDescriptions.WriteWords(context.Reply, spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, place), context.Request.Protocol);
+            CommandDescriptions.WriteWords(
+                context.Reply,
+                spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, place),
+                context.Request.Protocol);
         }
     }
 
-    /// <summary>Where the keys of the command in arguments 2 and on stand; false with an error when it has none or is none.</summary>
+    /// <summary>
+    /// Finds the key positions of the command that starts at argument 2. Writes an error and returns false if the
+    /// command is invalid or has no keys.
+    /// </summary>
     private static bool TryKeys(in SessionContext context, out CommandSpec spec, out List<int> keys)
     {
         CommandBuffer arguments = context.Arguments;

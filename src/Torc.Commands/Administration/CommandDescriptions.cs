@@ -8,9 +8,11 @@ internal static class CommandDescriptions
 {
     private static readonly (CommandFlags Flag, string Name)[] FlagNames =
     [
-        (CommandFlags.PubSub, "pubsub"), (CommandFlags.Write, "write"), (CommandFlags.ReadOnly, "readonly"), (CommandFlags.DenyOutOfMemory, "denyoom"), (CommandFlags.Admin, "admin"),
+        (CommandFlags.PubSub, "pubsub"), (CommandFlags.Write, "write"), (CommandFlags.ReadOnly, "readonly"),
+        (CommandFlags.DenyOutOfMemory, "denyoom"), (CommandFlags.Admin, "admin"),
         (CommandFlags.NoScript, "noscript"), (CommandFlags.Loading, "loading"), (CommandFlags.Stale, "stale"), (CommandFlags.Fast, "fast"),
-        (CommandFlags.NoAuth, "no_auth"), (CommandFlags.MovableKeys, "movablekeys"), (CommandFlags.Blocking, "blocking"), (CommandFlags.AllowBusy, "allow_busy"), (CommandFlags.NoMulti, "no_multi"),
+        (CommandFlags.NoAuth, "no_auth"), (CommandFlags.MovableKeys, "movablekeys"),
+        (CommandFlags.Blocking, "blocking"), (CommandFlags.AllowBusy, "allow_busy"), (CommandFlags.NoMulti, "no_multi"),
         (CommandFlags.NoMandatoryKeys, "no_mandatory_keys"), (CommandFlags.SkipMonitor, "skip_monitor"), (CommandFlags.SkipSlowLog, "skip_slowlog"),
         (CommandFlags.NoAsyncLoading, "no_async_loading"), (CommandFlags.Asking, "asking"),
     ];
@@ -43,7 +45,10 @@ internal static class CommandDescriptions
             reply.SimpleString(word);
     }
 
-    /// <summary>A map, RESP2 clients get it flat: summary, since, group, complexity, arguments, subcommands.</summary>
+    /// <summary>
+    /// Writes a COMMAND DOCS map: summary, since, group, complexity, arguments and subcommands. RESP2 clients receive
+    /// it as a flat array.
+    /// </summary>
     public static void WriteDocumentation(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         IReadOnlyList<SyntaxArgument> arguments = SyntaxArgument.Parse(spec.Syntax);
@@ -105,7 +110,9 @@ internal static class CommandDescriptions
         }
     }
 
-    /// <summary>One specification for all keys, or one for each when other things happen to them.</summary>
+    /// <summary>
+    /// Writes one key specification for all keys, or one per key if the keys are accessed differently.
+    /// </summary>
     private static void WriteKeySpecifications(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         KeyPositions keys = spec.Keys;
@@ -116,10 +123,14 @@ internal static class CommandDescriptions
         {
             bool isLast = place == plain - 1;
             int last = plain == 1 || isLast ? (keys.Last < 0 ? keys.Last : keys.Last - keys.First - place) : 0;
-            WriteKeySpecification(reply, KeySpecFlags.Declared(spec, place), keys.First + place, "range", ["lastkey", "keystep", "limit"], [last, keys.Step, 0], protocol);
+            WriteKeySpecification(
+                reply, KeySpecFlags.Declared(spec, place), keys.First + place, "range",
+                ["lastkey", "keystep", "limit"], [last, keys.Step, 0], protocol);
         }
         if (counted > 0)
-            WriteKeySpecification(reply, KeySpecFlags.Declared(spec, plain), keys.CountAt, "keynum", ["keynumidx", "firstkey", "keystep"], [0, 1, Math.Max(keys.Step, 1)], protocol);
+            WriteKeySpecification(
+                reply, KeySpecFlags.Declared(spec, plain), keys.CountAt, "keynum",
+                ["keynumidx", "firstkey", "keystep"], [0, 1, Math.Max(keys.Step, 1)], protocol);
         for (int place = plain + counted; place < plain + counted + unknown; place++)
             WriteUnknownKeys(reply, KeySpecFlags.Declared(spec, place)[1..], protocol);
         if (keys.Word is not null)

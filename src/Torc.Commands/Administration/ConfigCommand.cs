@@ -58,11 +58,16 @@ internal static class ConfigCommand
         Summary = summary,
     };
 
-    /// <summary>What follows the name of a secret, also where that is mistyped or out of place; and such a name with its value in one argument.</summary>
+    /// <summary>
+    /// Whether an argument must be redacted in logs: it either follows the name of a secret setting, even a mistyped or
+    /// misplaced name, or contains both such a name and its value.
+    /// </summary>
     private static bool IsSecret(CommandBuffer arguments, int place) =>
         (place > 2 && NamesSecret(arguments[place - 1])) || (arguments[place].ContainsAny((byte)'=', (byte)' ') && NamesSecret(arguments[place]));
 
-    private static bool NamesSecret(ReadOnlySpan<byte> argument) => argument.Text() is var name && Array.Exists(SecretMarks, mark => name.Contains(mark, StringComparison.OrdinalIgnoreCase));
+    private static bool NamesSecret(ReadOnlySpan<byte> argument) =>
+        argument.Text() is var name
+        && Array.Exists(SecretMarks, mark => name.Contains(mark, StringComparison.OrdinalIgnoreCase));
 
     private static void OnGet(in SessionContext context)
     {
@@ -110,7 +115,9 @@ internal static class ConfigCommand
             }
             wishes.Add(KeyValuePair.Create(name, value));
         }
-        bool isInVain = context.Session.Node.Access.IsPasswordOverridden && wishes.Exists(static wish => wish.Value.Length > 0 && wish.Key.Equals("requirepass", StringComparison.OrdinalIgnoreCase));
+        bool isInVain = context.Session.Node.Access.IsPasswordOverridden
+            && wishes.Exists(static wish => wish.Value.Length > 0
+            && wish.Key.Equals("requirepass", StringComparison.OrdinalIgnoreCase));
         Answer(context, isInVain
             ? "CONFIG SET failed (possibly related to argument 'requirepass') - the default user's passwords are "
                 + "managed by ACL rules; change them with ACL SETUSER default"
@@ -128,7 +135,7 @@ internal static class ConfigCommand
             context.Reply.Error("ERR " + problem);
     }
 
-    /// <summary>A password that is no text would become another one if it were read as text.</summary>
+    /// <summary>Decodes UTF-8 strictly, because replacing invalid bytes would silently change a password.</summary>
     private static bool TryText(ReadOnlySpan<byte> bytes, out string text)
     {
         try

@@ -41,7 +41,11 @@ internal static class DebugCommand
                     "Describes a value in the format that Redis uses, including its encoding, length and idle "
                         + "time.") with
                 {
-                    Kind = CommandKind.Read, OnRead = OnObject, Keys = new KeyPositions(2, 2, 1), KeyUses = ["RO"], Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Passive,
+                    Kind = CommandKind.Read,
+                    OnRead = OnObject,
+                    Keys = new KeyPositions(2, 2, 1),
+                    KeyUses = ["RO"],
+                    Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Passive,
                 },
                 Make("protocol", DebugProtocol.OnProtocol, "type",
                     "Sends a sample reply of the given RESP type, for testing clients."),
@@ -52,7 +56,8 @@ internal static class DebugCommand
                     "Pauses all clients of this node for the given time, and then replies. The node's other work "
                         + "continues.") with
                 {
-                    Check = static (request, reply) => IsAllowed(request, reply) && TrySleep(request, reply), Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
+                    Check = static (request, reply) => IsAllowed(request, reply) && TrySleep(request, reply),
+                    Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 },
                 HelpCommand.Make("debug", "1.0.0", CategoryNames.Administration, Help, "server") with { Check = IsAllowed },
             ],
@@ -89,12 +94,14 @@ internal static class DebugCommand
         || address.StartsWith("[::1]", StringComparison.Ordinal)
         || address.StartsWith("[::ffff:127.", StringComparison.Ordinal);
 
-    /// <summary>It begins a pause before it runs itself, so that it is held, too.</summary>
+    /// <summary>
+    /// Pauses all clients while DEBUG SLEEP is being validated, so that the pause also delays the command itself.
+    /// </summary>
     private static bool TrySleep(Request request, ByteWriter reply)
     {
         Session session = request.Session!;
         if (session.MultiQueue is not null)
-            return true; // which refuses it
+            return true; // MULTI rejects the command later
         if (!ArgumentText.TryDouble(request.Arguments[2], out double seconds) || seconds is < 0 or > SleepSecondsMax)
             reply.Error(CommandErrors.NotFloat);
         else if (session.Node.Pause.IsWritesOnly)

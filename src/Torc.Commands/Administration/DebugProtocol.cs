@@ -62,7 +62,7 @@ internal static class DebugProtocol
         }
     }
 
-    /// <summary>What comes beside a reply.</summary>
+    /// <summary>Writes a reply preceded by an attribute or a push message, or an error for an unknown type.</summary>
     private static void WriteBeside(ReadOnlySpan<byte> type, ByteWriter reply, RespProtocol protocol)
     {
         if (type.Is("attrib"u8))

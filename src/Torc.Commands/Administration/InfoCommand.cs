@@ -102,7 +102,9 @@ internal static class InfoCommand
             context.Finish();
         }
 
-        /// <summary>By what this node's shards saw of it; 0 when they saw nothing yet.</summary>
+        /// <summary>
+        /// Estimates a database's average TTL from this node's shards. Returns 0 if they have no samples yet.
+        /// </summary>
         private static long MeanMsToLive(Session session, int keyspace)
         {
             byte place = session.View.Map!.Places.PlaceOf((byte)keyspace);
@@ -124,7 +126,10 @@ internal static class InfoCommand
                 text.Append($"torc_partitions_not_counted:{_unanswered}\r\n");
         }
 
-        /// <summary>No section named: all but those that are long. "all" and "everything": all but keysizes.</summary>
+        /// <summary>
+        /// Whether the client asked for a section. Without arguments, INFO omits the long sections. "all" and
+        /// "everything" select every section except keysizes.
+        /// </summary>
         private static bool IsWanted(PlanContext context, string section)
         {
             if (context.Arguments.Count == 1)

@@ -13,7 +13,7 @@ namespace Torc.Commands.Administration;
 /// <summary>The INFO sections whose counters accumulate since startup or the last CONFIG RESETSTAT.</summary>
 internal static class InfoCounts
 {
-    /// <summary>What Redis counts of features that are not here: nothing of it ever happens.</summary>
+    /// <summary>Redis counters for features that Torc does not have. They are always reported as 0.</summary>
     private static readonly string[] NeverHappens =
     [
         "sync_full", "sync_partial_ok", "sync_partial_err", "evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time",
@@ -22,7 +22,11 @@ internal static class InfoCounts
         "unexpected_error_replies", "dump_payload_sanitizations",
     ];
 
-    private static readonly (string Name, DenialReason Reason)[] Denials = [("auth", DenialReason.Auth), ("cmd", DenialReason.Command), ("key", DenialReason.Key), ("channel", DenialReason.Channel)];
+    private static readonly (string Name, DenialReason Reason)[] Denials =
+    [
+        ("auth", DenialReason.Auth), ("cmd", DenialReason.Command), ("key", DenialReason.Key),
+        ("channel", DenialReason.Channel)
+    ];
 
     private static readonly double[] Percentiles = [50, 99, 99.9];
 
@@ -73,7 +77,8 @@ internal static class InfoCounts
         {
             double average = command.Calls == 0 ? 0 : (double)command.Microseconds / command.Calls;
             InfoSections.Line(text, "cmdstat_" + command.Name, string.Create(CultureInfo.InvariantCulture,
-                $"calls={command.Calls},usec={command.Microseconds},usec_per_call={average:F2},rejected_calls={command.Rejected},failed_calls={command.Failed}"));
+                $"calls={command.Calls},usec={command.Microseconds},usec_per_call={average:F2},"
+                + $"rejected_calls={command.Rejected},failed_calls={command.Failed}"));
         }
     }
 

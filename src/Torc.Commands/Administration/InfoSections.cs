@@ -14,8 +14,8 @@ namespace Torc.Commands.Administration;
 internal sealed record InfoSection(string Name, string Title, Action<Session, StringBuilder> Write);
 
 /// <summary>
-/// The sections and their lines. Names are those of Redis where the value means the same, so that tools find them; what only Torc has
-/// begins with <c>torc_</c>. Values that would not be real are left out.
+/// Writes the sections of INFO. A field has its Redis name if it has the same meaning, so that existing tools find it.
+/// Torc's own fields start with <c>torc_</c>. Fields without a meaningful value are omitted.
 /// </summary>
 internal static class InfoSections
 {
@@ -165,7 +165,7 @@ internal static class InfoSections
         // Clients that wait for "loading:0" before they send commands (ioredis) wait until the cluster is formed.
         Line(text, "loading", session.View.IsFormed ? 0 : 1);
         Line(text, "async_loading", 0);
-        // There are no snapshots: what they would say is what Redis says before the first.
+        // Torc takes no RDB snapshots, so these fields match those of a Redis server that has never saved.
         Line(text, "rdb_changes_since_last_save", session.Node.ChangesSinceStart);
         Line(text, "rdb_bgsave_in_progress", 0);
         Line(text, "rdb_last_save_time", session.Host.Process.StartedUnixSeconds);
@@ -197,7 +197,9 @@ internal static class InfoSections
             Line(text, name, value);
     }
 
-    /// <summary>Every node takes writes, so each is a master to clients that ask; replicas of keys are not replicas of nodes.</summary>
+    /// <summary>
+    /// Reports a master without replicas, because every node accepts writes. Torc replicates partitions, not nodes.
+    /// </summary>
     private static void Replication(Session session, StringBuilder text)
     {
         Line(text, "role", "master");
@@ -271,7 +273,7 @@ internal static class InfoSections
         Line(text, "torc_partitions", view.Map?.PartitionCount ?? 0);
     }
 
-    /// <summary>Bytes, and the same for people.</summary>
+    /// <summary>Writes a size in bytes, and its human-readable form.</summary>
     private static void Size(StringBuilder text, string name, long bytes)
     {
         Line(text, name, bytes);

@@ -9,14 +9,16 @@ namespace Torc.Commands.Administration;
 /// collection's size is its number of elements. Bin 0 counts empty strings, and bin n the sizes from 2^(n-1) up to
 /// 2^n - 1. A shard sends its bins as:
 /// <code>
-///  | database place u8 | type u8 | bin u8 | keys i64 | ...
+///  | physical database u8 | type u8 | bin u8 | keys i64 | ...
 /// </code>
+/// The physical database, or place, is the number under which keys are stored. After SWAPDB, it differs from the number
+/// that clients use.
 /// </summary>
 internal sealed class KeySizes
 {
     private const int BinsPerUnit = 10;
 
-    /// <summary>In the order of Redis. The index is sent to other nodes, so add new types at the end.</summary>
+    /// <summary>The types in Redis's order. The index is sent to other nodes, so add new types at the end.</summary>
     private static readonly (RowKind Kind, string Name)[] Types =
     [
         (RowKind.String, "strings_sizes"), (RowKind.List, "lists_items"), (RowKind.Set, "sets_items"),

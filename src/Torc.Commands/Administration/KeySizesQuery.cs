@@ -14,7 +14,7 @@ internal sealed class KeySizesQuery
 {
     private readonly KeySizes _sizes = new();
     private readonly PlanContext _context;
-    private readonly ScatterGatherQuery? _query; // null if some node may not know the job
+    private readonly ScatterGatherQuery? _query; // null if an older node may not support the query
 
     public KeySizesQuery(PlanContext context)
     {

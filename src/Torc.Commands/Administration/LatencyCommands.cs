@@ -93,7 +93,9 @@ internal static class LatencyCommands
         if (series.Samples.Length == 0)
             context.Reply.Error($"ERR No samples available for event '{ErrorText(context.Arguments[2])}'");
         else
-            context.Reply.VerbatimString(LatencyReport.Graph(context.Arguments[2].Text().ToLowerInvariant(), series, context.Now.WallMs / 1_000), context.Request.Protocol);
+            context.Reply.VerbatimString(
+                LatencyReport.Graph(context.Arguments[2].Text().ToLowerInvariant(), series, context.Now.WallMs / 1_000),
+                context.Request.Protocol);
     }
 
     private static void OnDoctor(in SessionContext context) =>
@@ -122,7 +124,7 @@ internal static class LatencyCommands
             WriteHistogram(context.Reply, command, context.Request.Protocol);
     }
 
-    /// <summary>The commands named, a container with its subcommands; without any all there are.</summary>
+    /// <summary>Returns the named commands along with their subcommands, or all commands if none is named.</summary>
     private static List<CommandSpec> AskedFor(in SessionContext context)
     {
         var specs = new List<CommandSpec>();
@@ -141,7 +143,7 @@ internal static class LatencyCommands
         return specs;
     }
 
-    /// <summary>Bounds that no call reached first are left out, as are those after the last call.</summary>
+    /// <summary>Writes a command's cumulative histogram, omitting empty buckets.</summary>
     private static void WriteHistogram(ByteWriter reply, CommandCounter command, RespProtocol protocol)
     {
         var counts = new List<(long Micros, long Calls)>();
@@ -170,6 +172,6 @@ internal static class LatencyCommands
         ? context.Session.Node.Metrics.Latency[happened]
         : LatencySeries.Empty;
 
-    /// <summary>Client bytes as they may stand in an error line.</summary>
+    /// <summary>Makes client input safe for an error message: at most 64 printable ASCII characters.</summary>
     private static string ErrorText(ReadOnlySpan<byte> name) => new([.. name.Text().Where(static letter => letter is >= ' ' and < (char)0x7F).Take(64)]);
 }

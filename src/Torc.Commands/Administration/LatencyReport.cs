@@ -11,13 +11,19 @@ internal static class LatencyReport
     private const int GraphWidth = 80;
     private const int GraphHeight = 4;
 
-    /// <summary>A column for each of the newest samples, as high as it took long beside the others; below it, from top to bottom, how long ago it was.</summary>
+    /// <summary>
+    /// Draws a bar for each recent sample, scaled between the lowest and highest latency. The sample's age is written
+    /// vertically below its bar.
+    /// </summary>
     public static string Graph(string name, LatencySeries series, long unixSeconds)
     {
         ImmutableArray<LatencySample> shown = series.Samples[Math.Max(series.Samples.Length - GraphWidth, 0)..];
         long high = shown.Max(static sample => sample.Milliseconds), low = shown.Min(static sample => sample.Milliseconds);
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"{name} - high {high} ms, low {low} ms (all time high {series.MillisecondsMax} ms)\n").Append('-', GraphWidth).Append('\n');
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{name} - high {high} ms, low {low} ms (all time high {series.MillisecondsMax} ms)\n")
+            .Append('-', GraphWidth).Append('\n');
         for (int row = GraphHeight - 1; row >= 0; row--)
         {
             foreach (LatencySample sample in shown)

@@ -3,15 +3,18 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Administration;
 
-/// <summary>Torc loads no modules. It names those whose commands it has, because clients look for them before they use one.</summary>
+/// <summary>
+/// The modules that Torc reports. Torc loads no modules, but lists those whose commands are built in, because clients
+/// check for a module before they use its commands.
+/// </summary>
 internal static class Modules
 {
-    /// <summary>8.2.0, whose commands and replies are followed.</summary>
+    /// <summary>Module version 8.2.0, whose commands and replies Torc implements.</summary>
     private const int Version = 80200;
 
     private static readonly (string Name, string Category)[] All = [("ReJSON", "json"), ("search", "search"), ("timeseries", "timeseries")];
 
-    /// <summary>The ACL category of a module's commands; null: there is no such module.</summary>
+    /// <summary>Returns the ACL category of a module's commands, or null for an unknown module.</summary>
     public static string? CategoryOf(string name) => Array.Find(All, module => module.Name == name).Category;
 
     /// <summary>Writes the lines of INFO modules.</summary>
@@ -22,7 +25,7 @@ internal static class Modules
             InfoSections.Line(text, "module", $"name={name},ver={Version},{Rest}");
     }
 
-    /// <summary>As MODULE LIST and HELLO have them.</summary>
+    /// <summary>Writes the module list for MODULE LIST and HELLO.</summary>
     public static void Write(ByteWriter reply, RespProtocol protocol)
     {
         reply.ArrayHeader(All.Length);

@@ -11,7 +11,10 @@ internal static class MonitorCommand
         new()
         {
             Name = "monitor", Arity = 1, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Monitors.Add(request), Check = Check,
-            Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale, Categories = CategoryNames.Administration, Group = "server", Since = "1.0.0",
+            Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale,
+            Categories = CategoryNames.Administration,
+            Group = "server",
+            Since = "1.0.0",
             Summary = "Streams the commands that this node's clients send, leaving out passwords and administrative "
                 + "commands. A monitor that falls behind is disconnected, like a slow subscriber.",
         },

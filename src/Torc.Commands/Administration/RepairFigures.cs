@@ -9,38 +9,40 @@ namespace Torc.Commands.Administration;
 /// </summary>
 public sealed record RepairFigures
 {
-    /// <summary>A round that an operator asked for is under way.</summary>
+    /// <summary>Whether a repair round that an operator requested is in progress.</summary>
     public bool IsRequested { get; private set; }
 
-    /// <summary>Of that round, or the last one: (partition, other replica) pairs.</summary>
+    /// <summary>The number of (partition, peer replica) pairs in the current or last requested round.</summary>
     public long RequestedPairs { get; private set; }
 
     public long RequestedPairsDone { get; private set; }
 
     public long RequestedPairsSkipped { get; private set; }
 
-    /// <summary>The same of the rounds that nodes make by themselves.</summary>
+    /// <summary>The number of (partition, peer replica) pairs in the automatic background round.</summary>
     public long Pairs { get; private set; }
 
     public long PairsDone { get; private set; }
 
-    /// <summary>Those of them that could not be compared: the peer is down, or one of the copies is not ready.</summary>
+    /// <summary>The pairs that could not be compared, because the peer was down or a replica was not ready.</summary>
     public long PairsSkipped { get; private set; }
 
-    /// <summary>Since the start: exchanges with one peer that ended, of whatever purpose.</summary>
+    /// <summary>The number of finished exchanges with a peer since startup, for any kind of repair.</summary>
     public long Exchanges { get; private set; }
 
     public long RowsCompared { get; private set; }
 
     public long RowsFetched { get; private set; }
 
-    /// <summary>Bytes of roots, nodes and listings that peers sent.</summary>
+    /// <summary>The bytes of Merkle roots, tree nodes and key listings received from peers.</summary>
     public long BytesCompared { get; private set; }
 
-    /// <summary>Since the start: how often every copy here had been compared with each of its replicas.</summary>
+    /// <summary>
+    /// The rounds completed since startup. A round compares every local replica with all of its peers.
+    /// </summary>
     public long Rounds { get; private set; } = long.MaxValue;
 
-    /// <summary>Partitions here that may lack acknowledged writes.</summary>
+    /// <summary>The number of local replicas that are catching up, and so may lack acknowledged writes.</summary>
     public int Incomplete { get; private set; }
 
     public static RepairFigures Of(TorcNode node)
@@ -58,7 +60,8 @@ public sealed record RepairFigures
     public (string Name, long Value)[] Lines =>
     [
         ("requested", IsRequested ? 1 : 0), ("requested_pairs", RequestedPairs), ("requested_pairs_done", RequestedPairsDone),
-        ("requested_pairs_skipped", RequestedPairsSkipped), ("pairs", Pairs), ("pairs_done", PairsDone), ("pairs_skipped", PairsSkipped), ("exchanges", Exchanges),
+        ("requested_pairs_skipped", RequestedPairsSkipped), ("pairs", Pairs), ("pairs_done", PairsDone),
+        ("pairs_skipped", PairsSkipped), ("exchanges", Exchanges),
         ("rows_compared", RowsCompared), ("rows_fetched", RowsFetched), ("bytes_compared", BytesCompared),
         ("rounds", Rounds), ("incomplete_partitions", Incomplete),
     ];

@@ -10,7 +10,13 @@ internal static class ShutdownCommand
     [
         new()
         {
-            Name = "shutdown", Arity = -1, Kind = CommandKind.Session, OnSession = OnShutdown, Categories = CategoryNames.Administration, Group = "server", Since = "1.0.0",
+            Name = "shutdown",
+            Arity = -1,
+            Kind = CommandKind.Session,
+            OnSession = OnShutdown,
+            Categories = CategoryNames.Administration,
+            Group = "server",
+            Since = "1.0.0",
             Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.NoMulti | CommandFlags.AllowBusy,
             Syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
             Summary = "Stops this node gracefully, like a termination signal: it first answers the commands that it "

@@ -140,7 +140,7 @@ internal static class SlowLogCommands
 
     private static bool IsSlowLog(in SessionContext context) => context.Arguments[0].Is("SLOWLOG"u8);
 
-    /// <summary>Returns null if it has written an error.</summary>
+    /// <summary>Returns the log that the command names. Writes an error and returns null for an unknown type.</summary>
     private static CommandLog? FindLog(in SessionContext context)
     {
         NodeMetrics metrics = context.Session.Node.Metrics;

@@ -8,7 +8,7 @@ namespace Torc.Commands.Administration;
 /// separate alternatives, angle brackets group them, and an ellipsis means repetition.
 /// </summary>
 /// <param name="Type">string, integer, key, pattern, unix-time, pure-token, oneof or block.</param>
-/// <param name="Token">The word in capitals that stands before the value, or is the argument.</param>
+/// <param name="Token">The uppercase keyword that precedes the value, or that is the entire argument.</param>
 internal sealed record SyntaxArgument(string Name, string Type, string? Token, bool IsOptional, bool IsMultiple, IReadOnlyList<SyntaxArgument> Parts)
 {
     public static IReadOnlyList<SyntaxArgument> Parse(string syntax)
@@ -19,7 +19,9 @@ internal sealed record SyntaxArgument(string Name, string Type, string? Token, b
         return choices is [{ Type: "block", IsMultiple: false } block] ? block.Parts : choices;
     }
 
-    /// <summary>Sequences with bars between them, up to a closing bracket: one argument, or a choice of them.</summary>
+    /// <summary>
+    /// Parses alternatives separated by bars, up to a closing bracket. Several alternatives become a "oneof" argument.
+    /// </summary>
     private static List<SyntaxArgument> Choices(string[] words, ref int at)
     {
         var choices = new List<SyntaxArgument>();
@@ -55,7 +57,10 @@ internal sealed record SyntaxArgument(string Name, string Type, string? Token, b
         ? sequence[0]
         : new SyntaxArgument(sequence[0].Name, "block", null, false, false, [.. sequence]);
 
-    /// <summary><c>key [key ...]</c> is one repeated key; <c>key value [key value ...]</c> a repeated block; else the bracket is optional.</summary>
+    /// <summary>
+    /// Adds a part in square brackets. <c>key [key ...]</c> becomes a repeated key, and <c>key value [key value
+    /// ...]</c> a repeated block. Anything else becomes an optional argument.
+    /// </summary>
     private static void AddOptional(List<SyntaxArgument> sequence, List<SyntaxArgument> choices)
     {
         if (choices.Count == 0)

@@ -16,7 +16,10 @@ internal static class AutoscaleCommands
 {
     private const CommandFlags Flags = CommandFlags.Admin | CommandFlags.NoScript;
 
-    /// <summary>The policy that is to follow another one, by the command's numbers; null where the command does not apply.</summary>
+    /// <summary>
+    /// Computes the new policy from the current policy and the subcommand's numeric arguments. Returns null if the
+    /// subcommand does not apply in the current mode.
+    /// </summary>
     private delegate ScalingPolicy? PolicyChange(ScalingPolicy policy, int[] numbers);
 
     private static readonly Word[] Words =
@@ -46,7 +49,8 @@ internal static class AutoscaleCommands
             "Sets how long load must stay low before nodes are removed. Nodes are added after a fifth of that time.",
             static (policy, numbers) => policy with { CoolDownSeconds = numbers[0] }, "seconds", 1, ScalingPolicy.CoolDownSecondsMax),
         new("processor", "Sets the target for the average CPU usage of the nodes.",
-            static (policy, numbers) => policy with { ProcessorPercent = numbers[0] }, "percent", ScalingPolicy.ProcessorPercentMin, ScalingPolicy.ProcessorPercentMax),
+            static (policy, numbers) => policy with { ProcessorPercent = numbers[0] }, "percent",
+            ScalingPolicy.ProcessorPercentMin, ScalingPolicy.ProcessorPercentMax),
     ];
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -59,7 +63,13 @@ internal static class AutoscaleCommands
             [
                 new()
                 {
-                    Name = "torc.autoscale|status", Arity = 2, Kind = CommandKind.Session, OnSession = OnStatus, Flags = Flags, Categories = CategoryNames.Administration, Group = "cluster",
+                    Name = "torc.autoscale|status",
+                    Arity = 2,
+                    Kind = CommandKind.Session,
+                    OnSession = OnStatus,
+                    Flags = Flags,
+                    Categories = CategoryNames.Administration,
+                    Group = "cluster",
                     Summary = "Reports the scaling policy, the autoscaler's current decision and its reason, recent "
                         + "actions, and each node's load.",
                 },
@@ -106,12 +116,13 @@ internal static class AutoscaleCommands
         }
     }
 
-    /// <summary>A node that is down has no load.</summary>
+    /// <summary>Writes a node's status. The load fields are omitted if the node is down.</summary>
     private static void WriteNode(in SessionContext context, NodeInfo node, bool isAdded)
     {
         (string, long)[] measured = context.Session.Node.Loads.Of(node.Id) is not { } load ? [] :
         [
-            ("processor-percent", (long)Math.Round(load.Processor * 100)), ("requests-per-second", (long)Math.Round(load.RequestsPerSecond)), ("p99-microseconds", load.P99Micros),
+            ("processor-percent", (long)Math.Round(load.Processor * 100)),
+            ("requests-per-second", (long)Math.Round(load.RequestsPerSecond)), ("p99-microseconds", load.P99Micros),
             ("memory-bytes", load.MemoryBytes), ("memory-bytes-max", load.MemoryBytesMax), ("memory-fill-percent", (long)Math.Round(load.MemoryFill * 100)),
             ("disk-bytes", load.DiskBytes), ("disk-bytes-max", load.DiskBytesMax), ("disk-fill-percent", (long)Math.Round(load.DiskFill * 100)),
         ];
@@ -130,7 +141,10 @@ internal static class AutoscaleCommands
     }
 
     /// <summary>A subcommand that changes the policy.</summary>
-    /// <param name="Syntax">Names its numbers, each of which is from <paramref name="Least"/> to <paramref name="Most"/>.</param>
+    /// <param name="Syntax">
+    /// The names of the numeric arguments, each of which ranges from <paramref name="Least"/> to
+    /// <paramref name="Most"/>.
+    /// </param>
     private sealed record Word(string Name, string Summary, PolicyChange Change, string Syntax = "", int Least = 0, int Most = 0)
     {
         private string[] Numbers => Syntax.Split(' ', StringSplitOptions.RemoveEmptyEntries);

@@ -6,11 +6,14 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Commands.Autoscaling;
 
 /// <summary>One member's view of the autoscaling controller.</summary>
-/// <param name="Reason">What it does or waits for, and why.</param>
-/// <param name="Provisioner">The name of the one that it has; empty without one.</param>
+/// <param name="Reason">Explains the controller's current action, or why it is waiting.</param>
+/// <param name="Provisioner">The name of the controller's provisioner, or empty if it has none.</param>
 public sealed record ScalingStatus(ScalingState State, string Reason, string Provisioner);
 
-/// <summary>Runs this node's <see cref="ScalingController"/> in the turns of the control plane, once the cluster has been told anything about scaling.</summary>
+/// <summary>
+/// Runs this node's <see cref="ScalingController"/> as part of the control plane, once autoscaling has been configured
+/// in the cluster map.
+/// </summary>
 public sealed class Autoscaler : IAutoscaler
 {
     private const long StepMicros = 500_000;
@@ -29,10 +32,10 @@ public sealed class Autoscaler : IAutoscaler
 
     public LoadBoard Loads { get; }
 
-    /// <summary>Set by the host before the node starts; null without one.</summary>
+    /// <summary>Creates and removes machines. The host sets it before the node starts, or leaves it null.</summary>
     public IProvisioner? Provisioner { get; set; }
 
-    /// <summary>From any thread.</summary>
+    /// <summary>The current autoscaling status. Safe to read from any thread.</summary>
     public ScalingStatus Status
     {
         get
@@ -44,14 +47,18 @@ public sealed class Autoscaler : IAutoscaler
                 return new ScalingStatus(state with { Controller = NodeInfo.NoId },
                     "Autoscaling is off. Run 'torc autoscale suggest' to see recommendations, or 'torc autoscale on' "
                         + "to apply them.", own);
-            (string reason, string provisioner) = state.Controller == view.Self ? (_ownReason, own) : Loads.ToldBy(state.Controller) is { } told ? (told.Reason, told.Provisioner) : ("", own);
+            (string reason, string provisioner) = state.Controller == view.Self
+                ? (_ownReason, own)
+                : Loads.ToldBy(state.Controller) is { } told ? (told.Reason, told.Provisioner) : ("", own);
             if (reason.Length == 0)
                 reason = "No controller is reachable. If a majority of the voters is up, they elect one in seconds.";
             return new ScalingStatus(state, reason, provisioner);
         }
     }
 
-    /// <summary>Empty while this node is not the controller.</summary>
+    /// <summary>
+    /// The reason for this node's current scaling decision, or empty if this node is not the controller.
+    /// </summary>
     internal string OwnReason => _ownReason;
 
     bool IAutoscaler.IsController => _ownReason.Length > 0;

@@ -19,14 +19,17 @@ public sealed class LoadBoard
 
     internal LoadBoard(TorcNode node) => _node = node;
 
-    /// <summary>Null for a node that is down or has not told yet. From any thread.</summary>
+    /// <summary>Returns a member's load, or null if the member is down or has not reported yet. Thread-safe.</summary>
     public NodeLoad? Of(ushort member) => member == _node.View.Self ? _own : ToldBy(member)?.Load;
 
-    /// <summary>To be called about once a second, from one thread at a time. A node whose host never does tells no load.</summary>
-    /// <param name="sizes">Memory and disk.</param>
-    /// <param name="busyMicros">Processor time so far.</param>
-    /// <param name="processors">How many of them the node can keep busy.</param>
-    /// <param name="now">Now.</param>
+    /// <summary>
+    /// Samples this node's load. Call it about once a second, from one thread at a time. If the host never calls it,
+    /// the node reports no load.
+    /// </summary>
+    /// <param name="sizes">The current memory and disk usage.</param>
+    /// <param name="busyMicros">The total CPU time used so far.</param>
+    /// <param name="processors">The number of CPUs that the node can use.</param>
+    /// <param name="now">The current time.</param>
     public void Measure(NodeLoad sizes, long busyMicros, double processors, Instant now)
     {
         LoadCounts counts = _spare ?? new LoadCounts();

@@ -10,21 +10,21 @@ namespace Torc.Commands.Backups;
 /// </summary>
 public interface IBackupDispatcher
 {
-    /// <summary>The call is answered later, never from within.</summary>
+    /// <summary>Starts a call. It is always answered asynchronously, never from inside this method.</summary>
     void Begin(BackupCall call);
 }
 
-/// <summary>One TORC.BACKUP.</summary>
-/// <param name="Session">To be used only by who owns it.</param>
+/// <summary>A pending TORC.BACKUP command.</summary>
+/// <param name="Session">The client's session. Only the thread that owns the session may use it.</param>
 /// <param name="Words">The subcommand in lower case, then its arguments.</param>
 public sealed record BackupCall(Session Session, string[] Words, RespProtocol Protocol)
 {
     internal byte[]? Reply { get; private set; }
 
-    /// <summary>Nobody waits for the reply any more.</summary>
+    /// <summary>Whether the client has stopped waiting for the reply.</summary>
     internal bool IsOver { get; set; }
 
-    /// <summary>By the owner of the session.</summary>
+    /// <summary>Stores the reply and unblocks the client. Must be called on the thread that owns the session.</summary>
     public void Answer(byte[] reply, Instant now)
     {
         Reply = reply;
@@ -33,7 +33,10 @@ public sealed record BackupCall(Session Session, string[] Words, RespProtocol Pr
     }
 }
 
-/// <summary>TORC.BACKUP (docs/operations/backup.md). No subcommand names a path or an address: the place is a setting of each node.</summary>
+/// <summary>
+/// TORC.BACKUP (docs/operations/backup.md). No subcommand accepts a path or an address, because the backup destination
+/// is a setting of each node.
+/// </summary>
 internal static class BackupCommands
 {
     private const string Container = "torc.backup", Group = "server";
@@ -66,7 +69,10 @@ internal static class BackupCommands
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti | CommandFlags.Stale,
                     Categories = CategoryNames.Administration, Group = Group, Syntax = one.Syntax, Summary = one.Summary,
                 }),
-                HelpCommand.Make(Container, "", CategoryNames.Administration, [.. Subcommands.SelectMany(static one => (string[])[$"{one.Name.ToUpperInvariant()} {one.Syntax}".TrimEnd(), "    " + one.Summary])], Group),
+                HelpCommand.Make(Container, "", CategoryNames.Administration,
+                    [.. Subcommands.SelectMany(static one =>
+                    (string[])[$"{one.Name.ToUpperInvariant()} {one.Syntax}".TrimEnd(), "    " + one.Summary])],
+                    Group),
             ],
         },
     ];
@@ -96,7 +102,12 @@ internal static class BackupCommands
             }
             else
             {
-                _call = new BackupCall(session, arguments.Count == ArgumentsMax ? [subcommand, System.Text.Encoding.UTF8.GetString(arguments[^1])] : [subcommand], context.Call.Protocol);
+                _call = new BackupCall(
+                    session,
+                    arguments.Count == ArgumentsMax
+                    ? [subcommand, System.Text.Encoding.UTF8.GetString(arguments[^1])]
+                    : [subcommand],
+                    context.Call.Protocol);
                 desk.Begin(_call);
             }
         }
@@ -113,7 +124,8 @@ internal static class BackupCommands
             _context.Finish();
         }
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => throw new InvariantException("a plan without requests got a reply");
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+            throw new InvariantException("a plan without requests got a reply");
 
         public override void OnClosed(PlanContext context) => _call?.IsOver = true;
 

@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.BloomFilters;
 
-/// <summary>How handlers check for a filter and store their changes. A failed check writes its error reply.</summary>
+/// <summary>
+/// Helpers with which Bloom filter commands check the key's type and store changes. A failed check writes its error
+/// reply.
+/// </summary>
 internal static class BloomAccess
 {
     public static bool HasFilter(this scoped in ReadContext context) =>

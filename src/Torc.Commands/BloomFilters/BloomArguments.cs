@@ -21,7 +21,7 @@ internal struct BloomArguments()
     /// <summary>The index of the first item.</summary>
     public int ItemsAt { get; private set; } = 2;
 
-    /// <summary>Null if the filter would be too large.</summary>
+    /// <summary>Creates the layout of a new filter. Returns null if the filter would be too large.</summary>
     public readonly BloomLayout? CreateLayout() => BloomLayout.Create(
         _capacity, Math.Min(_errorRate, ErrorRateMax), (uint)(_expansion ?? BloomLayout.DefaultExpansion),
         isScaling: !_isNonScaling && _expansion != 0);

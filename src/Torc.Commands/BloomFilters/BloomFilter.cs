@@ -4,7 +4,8 @@ internal enum BloomAddition { Present, Added, Full, TooLarge }
 
 /// <summary>
 /// A scalable Bloom filter (Almeida et al. 2007). An item is looked up in every layer and added to the last one. Its
-/// bits are at A + i × B for two hashes A and B, exactly as in RedisBloom, so that filters can move both ways.
+/// bits are at A + i × B for two hashes A and B, exactly as in RedisBloom, so that filters can be copied between Torc
+/// and Redis.
 /// </summary>
 internal static class BloomFilter
 {

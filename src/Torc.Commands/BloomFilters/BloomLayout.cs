@@ -30,7 +30,9 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     /// <summary>Redis refuses to load a filter with more layers.</summary>
     public const int LayersMax = 999;
 
-    /// <summary>Each layer has half the error rate of the last one, so that their sum stays below the target.</summary>
+    /// <summary>
+    /// Each layer has half the error rate of the previous layer, so that their sum stays below the target.
+    /// </summary>
     private const double Tightening = 0.5;
 
     private const byte SettingsBytes = 12, LayerBytes = 53;
@@ -51,7 +53,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
 
     public int Elements => 1 + Layers.Count + Blocks;
 
-    /// <summary>Null if the filter would be too large.</summary>
+    /// <summary>Creates a layout with one empty layer. Returns null if the filter would be too large.</summary>
     public static BloomLayout? Create(long capacity, double errorRate, uint expansion, bool isScaling)
     {
         var layout = new BloomLayout(BloomOptions.All & ~(isScaling ? BloomOptions.NonScaling : 0), expansion);
@@ -59,7 +61,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
         return layout.TryAppend(BloomLayer.For(capacity, firstRate, roundsUp: false)) ? layout : null;
     }
 
-    /// <summary>Reads the elements in front of the blocks; null if they are malformed.</summary>
+    /// <summary>Reads the settings and layers that precede the blocks. Returns null if they are malformed.</summary>
     public static BloomLayout? Read(ref ElementReader elements)
     {
         var from = new ByteReader(elements.MoveNext() ? elements.Name : []);
@@ -89,7 +91,9 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
         return from.Complete && count > 0 && layout.Items == items ? layout : null;
     }
 
-    /// <summary>False if the layer or the settings are invalid, or if the filter would exceed a limit.</summary>
+    /// <summary>
+    /// Appends a layer. Returns false if the layer or the settings are invalid, or if the filter would exceed a limit.
+    /// </summary>
     public bool TryAppend(BloomLayer layer)
     {
         bool areSettingsValid = (options & ~BloomOptions.All) == 0 && expansion <= ExpansionMax;
@@ -103,7 +107,9 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     public bool TryGrow() => TryAppend(BloomLayer.For(
         Layers[^1].Capacity * expansion, Layers[^1].ErrorRate * Tightening, !options.HasFlag(BloomOptions.ExactSize)));
 
-    /// <summary>Finds the layer with a byte of the whole filter, and makes the offset relative to that layer.</summary>
+    /// <summary>
+    /// Finds the layer that contains a byte offset of the filter, and makes the offset relative to that layer.
+    /// </summary>
     public BloomLayer? Locate(ref long offset)
     {
         for (int at = 0; at < Layers.Count && offset >= 0; offset -= Layers[at++].Bytes)

@@ -16,7 +16,10 @@ internal ref struct BloomRow
     private readonly LargeRow? _large;
     private readonly ReadOnlySpan<byte> _packed;
 
-    /// <summary>Of a row that is not in pages: where each element starts, and where the last one ends.</summary>
+    /// <summary>
+    /// The start offset of each element, followed by the end of the last. Null for a large row, which is stored in
+    /// pages.
+    /// </summary>
     private readonly int[]? _starts;
     private readonly int _storedLayers, _storedBlocks;
     private Dictionary<int, byte[]>? _changed;
@@ -47,7 +50,7 @@ internal ref struct BloomRow
             _starts[rank] = elements.End;
     }
 
-    /// <summary>A command may change the last layer and append new ones.</summary>
+    /// <summary>The filter's layout. A command may change its last layer and append new layers.</summary>
     public BloomLayout Layout { get; }
 
     public readonly long ChangedBytes => (_changed?.Count ?? 0L) * BlockBytes;
@@ -138,7 +141,7 @@ internal ref struct BloomRow
 
     private readonly int OffsetOf(int rank) => (int?)_large?.OffsetOf(rank) ?? (_starts![rank] - _starts[0]);
 
-    /// <summary>The length in front of a packed block always takes one byte.</summary>
+    /// <summary>Returns a block as stored, without its length prefix, which always takes one byte.</summary>
     private readonly ReadOnlySpan<byte> StoredBlock(int block)
     {
         if (block >= _storedBlocks)

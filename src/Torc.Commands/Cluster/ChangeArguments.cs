@@ -15,7 +15,10 @@ internal static class ChangeArguments
         + "REBALANCE | COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level] | "
         + "FAILOVER dc [FORCE] | FAILBACK dc [FORGET]";
 
-    /// <summary>Reads from the word at <paramref name="at"/> to the end. Null with the error in <paramref name="problem"/>.</summary>
+    /// <summary>
+    /// Parses the arguments from index <paramref name="at"/> onward. On failure, returns null and sets
+    /// <paramref name="problem"/> to the error.
+    /// </summary>
     public static ChangeRequest? Read(CommandBuffer arguments, int at, ClusterView view, out string problem)
     {
         problem = $"ERR no valid change was given; expected {Syntax}";
@@ -49,7 +52,9 @@ internal static class ChangeArguments
         }
     }
 
-    /// <summary>Null unless the words from <paramref name="at"/> to the end are a valid failover.</summary>
+    /// <summary>
+    /// Parses the arguments from index <paramref name="at"/> onward as a FAILOVER request, or returns null.
+    /// </summary>
     public static OperatorRequest.FailOver? ReadFailover(CommandBuffer arguments, int at, TorcNode node)
     {
         bool isForced = arguments.Count == at + 3 && IsWord(arguments, at + 2, "FORCE");
@@ -112,7 +117,7 @@ internal static class ChangeArguments
         return nodes;
     }
 
-    /// <summary>The numbers from an argument to the end.</summary>
+    /// <summary>Parses all remaining arguments as node IDs. Returns null if an ID is invalid.</summary>
     public static List<ushort>? NodeIds(CommandBuffer arguments, int at, out string problem)
     {
         problem = "";

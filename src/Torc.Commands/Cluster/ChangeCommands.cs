@@ -124,14 +124,17 @@ internal static class ChangeCommands
             WritePlan(context, plan, Ask(context, change));
     }
 
-    /// <summary>Returns the number of the request.</summary>
+    /// <summary>Submits a change to the control plane, and returns its request number.</summary>
     private static long Ask(in SessionContext context, OperatorRequest wish)
     {
         var authorization = new MapAuthorization(context.Session, context.Request);
         return context.Host.RequestChange(wish with { Authorize = authorization.Check });
     }
 
-    /// <summary>The map by which changes can be asked for. A node that was removed knows an old one, by which nothing is to be planned.</summary>
+    /// <summary>
+    /// Gets the cluster map for planning a change, or writes an error. A removed node refuses, because its map is
+    /// stale.
+    /// </summary>
     private static bool TryMap(in SessionContext context, out ClusterMap map)
     {
         if (context.View.Membership < MembershipState.Removed)
@@ -189,7 +192,7 @@ internal static class ChangeCommands
         return false;
     }
 
-    /// <param name="number">Of the request, or 0 when nothing was asked for.</param>
+    /// <param name="number">The request number, or 0 if the plan is only a preview.</param>
     private static void WritePlan(in SessionContext context, PlacementPlan plan, long number)
     {
         ByteWriter reply = context.Reply;
@@ -220,7 +223,10 @@ internal static class ChangeCommands
         reply.Bulk(peers.After.ToString("F1", CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Per node: id, address, state in the plan's first map, replicas now, replicas afterwards, copies that it takes.</summary>
+    /// <summary>
+    /// Writes, for each node: its ID, address, state in the plan's first map, replica count before and after the
+    /// change, and the number of replicas that it receives.
+    /// </summary>
     private static void WriteShares(ByteWriter reply, ClusterMap map, PlacementPlan plan)
     {
         ClusterMap first = plan.First!;
@@ -243,7 +249,7 @@ internal static class ChangeCommands
         }
     }
 
-    /// <summary>What this node's replicas hold on average, for each copy.</summary>
+    /// <summary>Estimates the bytes to move from the average size of this node's replicas.</summary>
     private static long EstimateBytes(in SessionContext context, ClusterMap map, int copies)
     {
         int held = map.CountReplicasOn(context.View.Self);
@@ -270,7 +276,8 @@ internal static class ChangeCommands
 
     private static void OnStatus(in SessionContext context)
     {
-        bool isRemoved = context.View.Membership >= MembershipState.Removed; // Then its map, if it has one, is that of a past in which it was a member.
+        // A removed node has at most a stale map, from when it was still a member.
+        bool isRemoved = context.View.Membership >= MembershipState.Removed;
         if (isRemoved && context.View.Map is null)
         {
             context.Reply.Error(context.View.Refusal!);

@@ -49,7 +49,7 @@ public static class ChangeWaits
         where peer.HasFullDisk && view.IsUp(peer.Node.Id) && TakesCopies(view.Map!, peer.Node.Id)
         select peer.Node.Id;
 
-    /// <summary>What a change that is only planned would wait for.</summary>
+    /// <summary>Returns warnings about down nodes that a planned change would have to wait for.</summary>
     public static IEnumerable<string> Before(ClusterView view, PlacementPlan plan) =>
         from node in view.Map!.Nodes
         where plan.Moves.Count > 0 && !view.IsUp(node.Id) && plan.First!.NodeOf(node.Id) is { State: not NodeState.Gone }

@@ -133,7 +133,7 @@ internal static class ClusterCommands
             context.Reply.Bulk(NodeNames.OfNode(topology.Map.ClusterId, context.View.Self));
     }
 
-    /// <summary>Each node is a shard of its own to those who ask: none has replicas there.</summary>
+    /// <summary>Replies with the node ID, because each node is reported as its own shard without replicas.</summary>
     private static void OnMyShardId(in SessionContext context) => OnMyId(context);
 
     private static void OnInfo(in SessionContext context)
@@ -199,10 +199,13 @@ internal static class ClusterCommands
         return map is not null;
     }
 
-    /// <summary>What this client is shown. One that asked for the number of databases first (StackExchange.Redis), and was told several, takes the cluster for one server.</summary>
+    /// <summary>
+    /// Gets the topology to report to this client, or writes an error. A client that has already seen several databases
+    /// in CONFIG GET, as StackExchange.Redis does, is shown the cluster as a single server.
+    /// </summary>
     internal static bool TryTopology(in SessionContext context, [NotNullWhen(true)] out ClientTopology? topology)
     {
-        // Clients that look for a cluster go on to the next node when this one is loading; other errors end the search.
+        // During discovery, cluster clients try the next node after a LOADING error, but give up after other errors.
         topology = context.View.IsFormed && context.View.Membership < MembershipState.Removed ? context.Session.Node.Topology.At(context.Now) : null;
         if (topology is null)
             context.Reply.Error("LOADING this node is not a member of a formed cluster; try another node"u8);
@@ -212,7 +215,9 @@ internal static class ClusterCommands
     }
 
     /// <summary>
-    /// A node that does not know its host says none, as Redis does, and clients use the one by which they came. Not all of them do: one on the same machine is told that.
+    /// Returns the host to advertise for a node. As in Redis, an unknown host is reported as empty, which means "use
+    /// the address that you connected to". Not all clients support this, so a loopback client gets the loopback
+    /// address.
     /// </summary>
     internal static string HostOf(in SessionContext context, ListedNode node)
     {

@@ -8,14 +8,18 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Cluster;
 
 /// <summary>
-/// A command that asks the voters to decide a new cluster map. Nodes adopt the map at slightly different times, so the
-/// reply waits until every running node has it. A client that sees the reply then finds the change on every node.
+/// A command that asks the voters (the nodes that run consensus) to decide a new cluster map. Nodes adopt the map at
+/// slightly different times, so the reply waits until every running node has it. A client that sees the reply then
+/// finds the change on every node.
 /// </summary>
-/// <param name="subject">What changes, for errors: "the databases".</param>
-/// <param name="how">In which way, behind the verb: " places".</param>
+/// <param name="subject">The subject of error messages, such as "the databases".</param>
+/// <param name="how">Text that follows the verb "change" in error messages, such as " their policies".</param>
 internal abstract class MapPlan(string subject, string how = "") : CommandPlan
 {
-    /// <summary>A node that is up and does not take the map over has a full disk, or is about to be found down.</summary>
+    /// <summary>
+    /// The time limit for the change. A running node that takes longer to adopt the map either has a full disk or is
+    /// about to be marked as down.
+    /// </summary>
     private const int WaitMsMax = 10_000;
 
     private long _request, _startedMicros;
@@ -39,28 +43,31 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
         Wait(context);
     }
 
-    /// <summary>The users of the map that the change was to follow did not allow it.</summary>
+    /// <summary>Whether the change was denied by the ACL users of the map that it was proposed on.</summary>
     protected bool IsDenied => _authorization?.Error is not null;
 
     /// <summary>The rights on key prefixes that the command needs to change this map. Any thread may call it.</summary>
     protected virtual IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => [];
 
-    /// <summary>Writes the answer, now that all nodes go by the change.</summary>
+    /// <summary>Writes the reply once all running nodes have applied the change.</summary>
     protected virtual void OnDone(PlanContext context) => context.Reply.Ok();
 
-    /// <summary>Writes the answer when the change was not decided, or is not known to be.</summary>
+    /// <summary>Writes the reply if the change was refused or its outcome is unknown.</summary>
     protected virtual void OnRefused(PlanContext context, string why) => context.Reply.Error($"TIMEOUT {subject} may not have changed{how}: {why}");
 
     protected virtual void Finish(PlanContext context) => context.Finish();
 
-    /// <summary>False: there is something to wait for.</summary>
+    /// <summary>
+    /// Writes the reply if the change has finished, failed or timed out. Returns false to keep waiting.
+    /// </summary>
     private bool TryAnswer(PlanContext context, ReadOnlySpan<byte> tick)
     {
         ClusterView view = context.Session.View;
         ClusterRequestReport? report = _isDecided ? null : context.Session.Node.Control.Requests.FirstOrDefault(known => known.Number == _request);
         bool isLate = context.Session.Now.MonotonicMicros - _startedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (_epoch == 0 && _isDecided)
-            _epoch = view.Map!.Epoch; // reports of one turn are there before its map is
+            // Read the epoch one tick after the decision, because the report is published before the new map.
+            _epoch = view.Map!.Epoch;
         _isDecided |= report is { State: ClusterRequestState.Decided };
         if (_authorization!.Error is { } denial)
             context.Reply.Error(denial);
@@ -68,7 +75,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
             OnRefused(context, report.Text);
         else if (_epoch > 0 && !IsAnyBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
-        else if (ReplyReader.IsError(tick)) // this node takes no requests now: to ask it again and again would only add to that
+        else if (ReplyReader.IsError(tick)) // this node is rejecting requests, so polling would only add load
             context.Reply.Error($"TIMEOUT {subject} may still change{how}: {ReplyReader.ErrorText(tick).Text()}");
         else if (isLate)
             context.Reply.Error(_isDecided

@@ -11,7 +11,7 @@ namespace Torc.Commands.Collections;
 /// <summary>BLPOP, BRPOP, BZPOPMIN, BZPOPMAX, BLMPOP and BZMPOP.</summary>
 internal static class BlockingPops
 {
-    /// <summary>Between the command and its timeout.</summary>
+    /// <summary>The keys are all arguments between the command name and the final timeout.</summary>
     private static readonly KeyPositions BeforeLast = new(1, -2, 1);
 
     private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 2);
@@ -61,14 +61,21 @@ internal static class BlockingPops
         });
         return blocking.Of(family.Plan(
             name, -5, "7.0.0", $"timeout numkeys key [key ...] {words} [COUNT count]",
-            () => new FirstKeyPlan(arguments => IsFirst(arguments[FirstKeyPlan.WordAt(arguments, 2)]) ? first : other, hasScores: !isList, countAt: 2), Counted, ["RW access delete"], summary,
+            () => new FirstKeyPlan(
+                arguments => IsFirst(arguments[FirstKeyPlan.WordAt(arguments, 2)]) ? first : other,
+                hasScores: !isList, countAt: 2),
+            Counted, ["RW access delete"], summary,
             isWrite: true, grows: false, check: (request, reply) => Blocking.CheckSeconds(request.Arguments[1], reply)
-                && (isList ? FirstKeyPlan.Accepts(request, "LEFT"u8, "RIGHT"u8, reply, 2) : FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply, 2))), CommandFlags.None);
+                && (isList
+                    ? FirstKeyPlan.Accepts(request, "LEFT"u8, "RIGHT"u8, reply, 2)
+                    : FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply, 2))), CommandFlags.None);
     }
 
     private static bool IsFirst(ReadOnlySpan<byte> word) => word.Is("LEFT"u8) || word.Is("MIN"u8);
 
-    /// <summary>Asks one key after the other until one gives an element, and answers the key with it.</summary>
+    /// <summary>
+    /// Tries to pop from each key in order, and replies with the first non-empty key and its element.
+    /// </summary>
     private sealed class FirstPopPlan(string command) : CommandPlan
     {
         private int _key = 1;

@@ -7,18 +7,22 @@ namespace Torc.Commands.Collections;
 /// <summary>
 /// Builds the command specs of one collection type, so that their shared properties are declared once.
 /// </summary>
-/// <param name="group">As COMMAND DOCS names it.</param>
-/// <param name="category">Of the ACL.</param>
-/// <param name="size">What the cost grows with.</param>
+/// <param name="group">The command group that COMMAND DOCS reports.</param>
+/// <param name="category">The ACL category.</param>
+/// <param name="size">The meaning of N in the documented complexity O(N).</param>
 internal sealed class CollectionFamily(string group, string category, string size = "the number of elements")
 {
-    /// <summary>The type holds jobs, which two data centers must never hand out independently.</summary>
+    /// <summary>
+    /// Whether the type serves as a job queue. Its commands then need a global order, because two data centers must
+    /// never hand out the same job.
+    /// </summary>
     public bool IsQueue { get; init; }
 
-    /// <summary>A read of one key.</summary>
+    /// <summary>Builds the spec of a single-key read.</summary>
     public CommandSpec Read(
         string name, int arity, string since, string syntax, ReadHandler handler, string summary,
-        bool isFast = false, string uses = "RO access", IReadOnlyList<string>? tips = null, ArgumentCheck? check = null) => Make(name, arity, since, syntax, summary, isWrite: false, isFast) with
+        bool isFast = false, string uses = "RO access", IReadOnlyList<string>? tips = null,
+        ArgumentCheck? check = null) => Make(name, arity, since, syntax, summary, isWrite: false, isFast) with
         {
             Kind = CommandKind.Read,
             OnRead = handler,
@@ -28,7 +32,7 @@ internal sealed class CollectionFamily(string group, string category, string siz
             Tips = tips ?? [],
         };
 
-    /// <summary>A change of one key.</summary>
+    /// <summary>Builds the spec of a single-key read-modify-write.</summary>
     public CommandSpec Change(
         string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
         bool isFast = true, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
@@ -46,7 +50,7 @@ internal sealed class CollectionFamily(string group, string category, string siz
         };
     }
 
-    /// <summary>A command over several keys.</summary>
+    /// <summary>Builds the spec of a multi-key command.</summary>
     public CommandSpec Plan(
         string name, int arity, string since, string syntax, Func<CommandPlan>? plan, KeyPositions keys, IReadOnlyList<string> uses, string summary,
         bool isWrite = false, bool isFast = false, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
@@ -57,7 +61,8 @@ internal sealed class CollectionFamily(string group, string category, string siz
             Kind = CommandKind.Plan,
             MakePlan = plan,
             Check = check,
-            Flags = spec.Flags | (isWrite && grows ? CommandFlags.DenyOutOfMemory : CommandFlags.None) | (keys.CountAt > 0 ? CommandFlags.MovableKeys : CommandFlags.None),
+            Flags = spec.Flags | (isWrite && grows ? CommandFlags.DenyOutOfMemory : CommandFlags.None)
+                | (keys.CountAt > 0 ? CommandFlags.MovableKeys : CommandFlags.None),
             Keys = keys,
             KeyUses = uses,
             Tips = tips ?? [],

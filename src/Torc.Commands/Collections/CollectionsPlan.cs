@@ -44,12 +44,12 @@ internal abstract class CollectionsPlan : PartsPlan
         Begin(context, _sources.Count);
     }
 
-    /// <summary>The arguments that name what is read.</summary>
+    /// <summary>Adds the argument indexes of the source keys.</summary>
     protected abstract void AddSources(CommandBuffer arguments, List<int> sources);
 
     /// <summary>Writes the reply and finishes, or calls <see cref="Store"/>.</summary>
-    /// <param name="context">Of the command.</param>
-    /// <param name="rows">In the order of the sources; null where there is no key.</param>
+    /// <param name="context">The command's context.</param>
+    /// <param name="rows">The row of each source, or null for a missing key.</param>
     protected abstract void Combine(PlanContext context, MovedRow?[] rows);
 
     /// <summary>Requests the needed members of a long source. Returns false if the command needs all of them.</summary>
@@ -77,14 +77,20 @@ internal abstract class CollectionsPlan : PartsPlan
     protected long CountOf(int source) => IsLong(source) ? _longCounts[source]
         : _rows[source] is { } row ? new ElementReader(row.Kind, row.Value, 0).Left : 0;
 
-    /// <summary>The key named by an argument holds this collection from now on, or nothing when it is empty. The answer is its number of elements.</summary>
+    /// <summary>
+    /// Stores a collection at the key in argument <paramref name="target"/>, or deletes the key if the collection is
+    /// empty. The reply is the number of elements.
+    /// </summary>
     protected void Store(PlanContext context, int target, RowKind kind, ReadOnlySpan<byte> packed, long count)
     {
         _answer = count;
         StoreRow(context, target, new MovedRow(count == 0 ? RowKind.None : kind, packed));
     }
 
-    /// <summary>The key named by an argument holds this from now on. <see cref="AnswerStored"/> has to say what the answer is.</summary>
+    /// <summary>
+    /// Stores a row at the key in argument <paramref name="target"/>. The subclass must override
+    /// <see cref="AnswerStored"/> to write the reply.
+    /// </summary>
     protected void StoreRow(PlanContext context, int target, MovedRow result)
     {
         _result = result;
@@ -96,7 +102,9 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <summary>Writes the reply when the result is stored.</summary>
     protected virtual void AnswerStored(PlanContext context) => context.Reply.Integer(_answer);
 
-    /// <summary>Answers WRONGTYPE when a key holds something else.</summary>
+    /// <summary>
+    /// Checks that all existing keys have one of the given types. Otherwise, it finishes with WRONGTYPE.
+    /// </summary>
     protected static bool AreOf(PlanContext context, MovedRow?[] rows, params ReadOnlySpan<RowKind> kinds)
     {
         foreach (MovedRow? row in rows)

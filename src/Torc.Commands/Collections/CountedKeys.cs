@@ -14,7 +14,10 @@ internal enum Combination
 /// <summary>Arguments of the form <c>numkeys key …</c>.</summary>
 internal static class CountedKeys
 {
-    /// <summary>Whether the number at a place is one, and so many keys follow it.</summary>
+    /// <summary>
+    /// Checks that the argument at <paramref name="at"/> is a positive integer, and that at least that many keys
+    /// follow.
+    /// </summary>
     public static bool Check(Request request, int at, ByteWriter reply, bool needsMore = false)
     {
         CommandBuffer arguments = request.Arguments;
@@ -27,7 +30,7 @@ internal static class CountedKeys
         return false;
     }
 
-    /// <summary>SINTERCARD and ZINTERCARD.</summary>
+    /// <summary>Validates the arguments of SINTERCARD and ZINTERCARD.</summary>
     public static bool CheckCardinality(Request request, ByteWriter reply)
     {
         if (!Check(request, 1, reply))
@@ -45,7 +48,7 @@ internal static class CountedKeys
         return false;
     }
 
-    /// <summary>Of a command that <see cref="CheckCardinality"/> accepted; 0 for none.</summary>
+    /// <summary>Returns the LIMIT of a command that passed <see cref="CheckCardinality"/>, or 0 for no limit.</summary>
     public static long LimitOf(CommandBuffer arguments) =>
         arguments.Count > 2 + ArgumentText.Integer(arguments[1]) ? ArgumentText.Integer(arguments[^1]) : 0;
 }

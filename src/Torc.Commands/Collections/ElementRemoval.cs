@@ -7,7 +7,7 @@ namespace Torc.Commands.Collections;
 /// <summary>HDEL, SREM and ZREM.</summary>
 internal static class ElementRemoval
 {
-    /// <summary>Removes the elements that the arguments name, and answers how many there were.</summary>
+    /// <summary>Removes the elements named in the arguments, and replies with the number removed.</summary>
     public static void Answer(ref WriteContext context, RowKind kind)
     {
         if (!context.TryPartialElements(kind, out ElementTable elements))

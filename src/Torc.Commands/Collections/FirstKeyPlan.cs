@@ -5,14 +5,18 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Collections;
 
 /// <summary>LMPOP, ZMPOP and the blocking pops: tries each key in order until one returns elements.</summary>
-/// <param name="command">Of one key, for the options of the call; answers elements with a count.</param>
-/// <param name="hasScores">Each element comes with its score.</param>
-/// <param name="countAt">Where the number of keys stands.</param>
+/// <param name="command">
+/// Chooses the single-key pop command, such as LPOP, from the arguments. It must accept a count.
+/// </param>
+/// <param name="hasScores">Whether each element is returned with its score.</param>
+/// <param name="countAt">The index of the numkeys argument.</param>
 internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool hasScores, int countAt = 1) : CommandPlan
 {
     private int _key = countAt + 1;
 
-    /// <summary>Checks <c>numkeys key … word [COUNT count]</c>.</summary>
+    /// <summary>
+    /// Validates <c>numkeys key … direction [COUNT count]</c>, given the two valid direction keywords.
+    /// </summary>
     public static bool Accepts(Request request, ReadOnlySpan<byte> one, ReadOnlySpan<byte> other, ByteWriter reply, int countAt = 1)
     {
         if (!CountedKeys.Check(request, countAt, reply, needsMore: true))
@@ -30,7 +34,7 @@ internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool has
         return false;
     }
 
-    /// <summary>Where the word behind the keys stands.</summary>
+    /// <summary>Returns the index of the direction keyword, such as LEFT or MIN, which follows the keys.</summary>
     public static int WordAt(CommandBuffer arguments, int countAt = 1) => countAt + 1 + (int)ArgumentText.Integer(arguments[countAt]);
 
     public override void Start(PlanContext context) => Ask(context);
@@ -78,7 +82,7 @@ internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool has
         CommandBuffer arguments = context.Arguments;
         int at = WordAt(arguments, countAt);
         Request request = context.NewRequest(command(arguments));
-        request.Protocol = RespProtocol.Resp2; // scores as text, which is read again here
+        request.Protocol = RespProtocol.Resp2; // RESP2 returns scores as strings, which Answer parses
         request.Arguments.Add(arguments[_key]);
         request.Arguments.Add(at + 3 == arguments.Count ? arguments[at + 2] : "1"u8);
         context.Issue(request);

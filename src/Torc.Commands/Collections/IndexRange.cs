@@ -6,9 +6,11 @@ namespace Torc.Commands.Collections;
 /// <summary>An inclusive range of indexes, as in LRANGE and ZRANGE. Negative indexes count from the end.</summary>
 internal readonly record struct IndexRange(int Start, int Count)
 {
-    /// <param name="arguments">Integers, checked before.</param>
-    /// <param name="at">Where the first index stands; the other follows.</param>
-    /// <param name="length">Elements that there are.</param>
+    /// <param name="arguments">
+    /// The command's arguments. Both indexes must already have been validated as integers.
+    /// </param>
+    /// <param name="at">The position of the start argument, which the stop argument follows.</param>
+    /// <param name="length">The number of elements in the collection.</param>
     public static IndexRange Of(CommandBuffer arguments, int at, int length) =>
         Between(ArgumentText.Integer(arguments[at]), ArgumentText.Integer(arguments[at + 1]), length);
 

@@ -6,8 +6,7 @@ namespace Torc.Commands.Collections;
 /// <summary>The optional count that follows the key in LPOP, RPOP, SPOP, ZPOPMIN and ZPOPMAX.</summary>
 internal static class PoppedCount
 {
-    /// <param name="request">Of the command.</param>
-    /// <param name="reply">For the error.</param>
+    /// <summary>Validates the count. Writes an error and returns false if it is invalid.</summary>
     public static bool Check(Request request, ByteWriter reply)
     {
         CommandBuffer arguments = request.Arguments;
@@ -22,6 +21,6 @@ internal static class PoppedCount
         return false;
     }
 
-    /// <summary>Elements to be taken of so many.</summary>
+    /// <summary>Returns the number of elements to pop, limited to the number available.</summary>
     public static int Of(CommandBuffer arguments, int there) => (int)Math.Min(arguments.Count == 2 ? 1 : ArgumentText.Integer(arguments[2]), there);
 }

@@ -8,14 +8,25 @@ namespace Torc.Commands.Collections;
 /// <summary>Chooses the random elements for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER.</summary>
 internal static class RandomElements
 {
-    /// <summary>Elements that may come again and again have no natural end: a reply has at most so many.</summary>
+    /// <summary>
+    /// The most elements returned for a negative count. It allows repeats, so the collection's size does not limit the
+    /// reply.
+    /// </summary>
     public const int RepeatedMax = 1 << 20;
 
-    /// <summary>Of more elements a few are chosen without a look at each.</summary>
+    /// <summary>
+    /// If a collection has more than 1,024 elements and less than 1/16 of them are requested, they are sampled without
+    /// visiting every element.
+    /// </summary>
     private const int ManyElements = 1024, FewOneIn = 16;
 
-    /// <summary>Draws that differ from command to command, and are the same when a run is repeated with its clock and its clients.</summary>
-    /// <remarks>After a page fault the draws must be the same again, or each attempt would need other pages.</remarks>
+    /// <summary>
+    /// Creates a random generator that differs for each command, but is deterministic when the simulator replays a run.
+    /// </summary>
+    /// <remarks>
+    /// A command on a paged collection is retried after each page fault. It must reuse its seed, or each attempt would
+    /// need different pages.
+    /// </remarks>
     public static SeededRandom For(Request request, Instant now, bool isPaged)
     {
         long micros = isPaged ? request.SeedMicros ??= now.MonotonicMicros : now.MonotonicMicros;
@@ -23,8 +34,10 @@ internal static class RandomElements
         return new SeededRandom(StableHash.Combine(seed, (ulong)request.Ticket ^ request.OriginOperation ^ ((ulong)request.Part << 40)));
     }
 
-    /// <summary>Chooses different ones of <paramref name="from"/> elements, in their order; all when it is to be as many.</summary>
-    /// <returns>Rented for the caller; only the first <paramref name="count"/> count.</returns>
+    /// <summary>Chooses distinct random indexes below <paramref name="from"/>, in ascending order.</summary>
+    /// <returns>
+    /// A pooled array that the caller must return. Only its first <paramref name="count"/> entries are valid.
+    /// </returns>
     public static int[] Choose(SeededRandom random, int from, int count)
     {
         int[] chosen = ArrayPool<int>.Shared.Rent(Math.Max(count, 1));
@@ -33,7 +46,7 @@ internal static class RandomElements
             ChooseFew(random, from, chosen.AsSpan(0, count));
             return chosen;
         }
-        // Knuth's algorithm S: each element is taken with the chance that the rest of the sample still needs it.
+        // Knuth's Algorithm S: select each element with probability (elements still needed) / (elements remaining).
         for (int element = 0, taken = 0; taken < count; element++)
         {
             if (random.Below(from - element) < count - taken)
@@ -42,7 +55,7 @@ internal static class RandomElements
         return chosen;
     }
 
-    /// <summary>Floyd's algorithm: its time depends on how many are chosen, and not on how many there are.</summary>
+    /// <summary>Samples with Floyd's algorithm, whose cost depends only on the sample size.</summary>
     private static void ChooseFew(SeededRandom random, int from, Span<int> chosen)
     {
         var taken = new HashSet<int>();
@@ -57,7 +70,9 @@ internal static class RandomElements
         chosen.Sort();
     }
 
-    /// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: one element, or as the count asks, and with a third argument what belongs to it.</summary>
+    /// <summary>
+    /// Runs HRANDFIELD, SRANDMEMBER or ZRANDMEMBER, with an optional count and WITHVALUES or WITHSCORES.
+    /// </summary>
     public static void Answer(in ReadContext context, RowKind kind)
     {
         if (!context.TryPartialElements(kind, out ElementTable elements))
@@ -99,7 +114,9 @@ internal static class RandomElements
             ArrayPool<int>.Shared.Return(chosen);
     }
 
-    /// <summary>The optional argument COUNT behind the key; false, with the error written, when it is none.</summary>
+    /// <summary>
+    /// Validates the optional count after the key. Writes an error and returns false if it is invalid.
+    /// </summary>
     public static bool CheckCount(Request request, ByteWriter reply)
     {
         if (request.Arguments.Count < 3)

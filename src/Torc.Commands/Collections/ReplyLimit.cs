@@ -10,9 +10,12 @@ internal static class ReplyLimit
 {
     private const int BytesMax = 256 << 20;
 
-    /// <summary>Whether a reply is too long already. Then it is an error, and the command has to end without a change.</summary>
-    /// <param name="reply">Written so far.</param>
-    /// <param name="start">Where this reply begins.</param>
+    /// <summary>
+    /// Returns true, and replaces the reply with an error, if it exceeds the limit. The command must then end without
+    /// changing any data.
+    /// </summary>
+    /// <param name="reply">The reply buffer.</param>
+    /// <param name="start">The offset at which this command's reply starts.</param>
     public static bool IsOver(ByteWriter reply, int start)
     {
         if (reply.Length - start <= BytesMax)

@@ -14,13 +14,15 @@ namespace Torc.Commands.Collections;
 /// </summary>
 internal static class SubsetCommands
 {
-    /// <summary><c>key</c>: the row, or the number of members if it is a long set or sorted set.</summary>
+    /// <summary>Takes a key. Returns its row, or only the member count of a long set or sorted set.</summary>
     public const string ShortRow = "torc.shortrow";
 
-    /// <summary><c>key kind packed</c>: the members that are also in a packed set or sorted set.</summary>
+    /// <summary>
+    /// Takes a key, a row kind and a serialized set or sorted set. Returns the members that are in both.
+    /// </summary>
     private const string Members = "torc.members";
 
-    /// <summary><c>key arguments of ZRANGE</c>: the members in that range.</summary>
+    /// <summary>Takes a key and the arguments of ZRANGE. Returns the members in that range.</summary>
     private const string Range = "torc.range";
 
     private const int ShortBytesMax = 256 << 10;
@@ -116,7 +118,9 @@ internal static class SubsetCommands
             Answer(context.Reply, RowKind.SortedSet, packed.Written);
     }
 
-    /// <summary>A subset is never written back, so it has no expiry time and no version.</summary>
+    /// <summary>
+    /// Replies with a subset. Its expiry time and version are zero, because it is never written back.
+    /// </summary>
     private static void Answer(ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed)
     {
         reply.ArrayHeader(5);

@@ -14,7 +14,7 @@ internal sealed class ConflictsPlan : CommandPlan
 
     private readonly Dictionary<(ulong Id, string DataCenter), Conflict> _conflicts = [];
     private readonly List<ushort> _missing = [];
-    private IReadOnlyList<NodeInfo> _nodes = []; // by part
+    private IReadOnlyList<NodeInfo> _nodes = []; // indexed by request number
     private long _count = 100;
     private bool _hasOverflowed;
 
@@ -68,7 +68,10 @@ internal sealed class ConflictsPlan : CommandPlan
         || (arguments.Count == 3 && arguments[1].Is("COUNT"u8) && ArgumentText.TryInteger(arguments[2], out _count)
             && _count is > 0 and <= CountMax);
 
-    /// <summary>The replicas of a data center report the same writes, so their counts do not add up.</summary>
+    /// <summary>
+    /// Merges one node's listing. The replicas in a data center report the same lost writes, so this takes the maximum
+    /// of their counts instead of the sum.
+    /// </summary>
     private void Merge(ConflictListing listing, string dataCenter)
     {
         _hasOverflowed |= listing.HasOverflowed;

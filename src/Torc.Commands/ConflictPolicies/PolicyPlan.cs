@@ -224,14 +224,17 @@ internal sealed class PolicyPlan : CommandPlan
         context.Finish();
     }
 
-    /// <summary>Does not wait for the outcome, because the driver lifts a fence that is left behind.</summary>
+    /// <summary>
+    /// Requests that the fence be lifted. It does not wait, because the node that drives cluster changes lifts any
+    /// fence that is left behind.
+    /// </summary>
     private void LiftFence(PlanContext context)
     {
         if (_fenceEpoch != 0 && context.Session.View.Map!.Keyspaces[_keyspace].FenceEpoch == _fenceEpoch)
             context.Session.Host.RequestChange(new OperatorRequest.LiftFence(_keyspace, _fenceEpoch));
     }
 
-    /// <summary>Has one of the two maps decided. Writes a reply only if that fails.</summary>
+    /// <summary>Proposes one of the two cluster maps and waits for it. Writes a reply only on failure.</summary>
     private sealed class MapStep(PolicyPlan owner, OperatorRequest wish) : MapPlan("the databases", " their policies")
     {
         private bool _isDone;

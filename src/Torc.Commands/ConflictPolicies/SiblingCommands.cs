@@ -10,10 +10,16 @@ namespace Torc.Commands.ConflictPolicies;
 /// <summary>TORC.PUT and TORC.GET, which write and read the concurrent values of a key.</summary>
 internal static class SiblingCommands
 {
-    /// <summary>That one coordinator lets a key have. What meets from several may be more.</summary>
+    /// <summary>
+    /// The most siblings that one coordinator allows for a key. Merging concurrent writes from several coordinators can
+    /// produce more.
+    /// </summary>
     private const int ValuesMax = 32;
 
-    /// <summary>Of a record, one part in so many: what several coordinators wrote has to fit one together.</summary>
+    /// <summary>
+    /// A key's values may take 1/16 of the maximum value size, so that concurrent writes from several coordinators
+    /// still fit in one record when they are merged.
+    /// </summary>
     private const int BytesOneIn = 16;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -22,7 +28,9 @@ internal static class SiblingCommands
         {
             Name = SiblingRules.Put, Arity = -3, Kind = CommandKind.Write, Check = CheckPut, OnWrite = OnPut,
             Event = "set",
-            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RW update"],
+            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.NoScript | CommandFlags.NoMulti,
+            Keys = KeyPositions.One,
+            KeyUses = ["RW update"],
             Categories = CategoryNames.StringWriteSlow, Group = "string", Syntax = "key value [CONTEXT context]",
             Complexity = "O(N) in the total size of the key's values",
             Summary = "Writes a value in a database with the siblings policy, replacing the values that TORC.GET "

@@ -32,7 +32,10 @@ internal static class AuthenticationCommands
         },
     ];
 
-    /// <summary>The two arguments after HELLO's option AUTH, and whatever is out of place.</summary>
+    /// <summary>
+    /// Whether an argument of HELLO must be redacted in logs: the two arguments after AUTH, and any unexpected
+    /// argument, which may be a misplaced password.
+    /// </summary>
     private static bool IsLogin(CommandBuffer arguments, int place)
     {
         if (place == 0 || (place == 1 && arguments[1].Length == 1))

@@ -94,7 +94,7 @@ internal static class ClientCommands
 
     private static void OnId(in SessionContext context) => context.Reply.Integer(context.Session.Id);
 
-    /// <summary>Unknown capabilities are no error, so that a newer client can declare them to any server.</summary>
+    /// <summary>Ignores unknown capabilities, so that a newer client can declare them to any server.</summary>
     private static void OnCapabilities(in SessionContext context)
     {
         for (int i = 2; i < context.Arguments.Count; i++)
@@ -189,6 +189,7 @@ internal static class ClientCommands
             context.Reply.Integer(context.Host.Unblock(client, withError: arguments.Count == 4 && arguments[3].Is("ERROR"u8)) ? 1 : 0);
     }
 
+    /// <summary>Marks the subcommands so that they do not use up a preceding CLIENT CACHING YES or NO.</summary>
     private static CommandSpec[] KeepingCachingChoice(CommandSpec[] subcommands) =>
         [.. subcommands.Select(static spec => spec with { Traits = spec.Traits | CommandTraits.KeepsCachingChoice })];
 }

@@ -35,7 +35,7 @@ internal sealed class ClientFilter
         _reply = reply;
     }
 
-    /// <summary>Returns null if it has written an error.</summary>
+    /// <summary>Parses the filters. Writes an error and returns null if they are invalid.</summary>
     public static ClientFilter? Parse(in SessionContext context, bool isForKill)
     {
         var filter = new ClientFilter(context.Session, context.Reply);

@@ -42,7 +42,7 @@ internal static class ClientListCommands
 
     private static string Describe(ClientDescription client, in SessionContext context)
     {
-        // This command is still in the memory of who asks, and Redis counts it twice.
+        // The running command counts toward the caller's memory. Redis includes it in both argv-mem and qbuf.
         bool isSelf = client.Id == context.Session.Id;
         long argumentBytes = client.ArgumentBytes + (isSelf ? context.Arguments.ArgumentBytes : 0);
         bool isInQueryBuffer = isSelf && context.Request.Dialect.QueryBufferIncludesCommand;
@@ -50,7 +50,9 @@ internal static class ClientListCommands
         return ClientLine.Of(client, argumentBytes, queryBytes, context.Request.Dialect) + "\n";
     }
 
-    /// <summary>As it came, unless that was as a line.</summary>
+    /// <summary>
+    /// Returns the command's size in RESP, which is the size received unless it was an inline command.
+    /// </summary>
     private static int LengthOf(CommandBuffer command)
     {
         using var sent = new ByteWriter();

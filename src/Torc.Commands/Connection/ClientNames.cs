@@ -8,7 +8,7 @@ namespace Torc.Commands.Connection;
 /// </summary>
 internal static class ClientNames
 {
-    /// <summary>Longer ones would make CLIENT LIST a way to fill memory.</summary>
+    /// <summary>Limits names, so that clients cannot exhaust memory through a huge CLIENT LIST reply.</summary>
     public const int NameBytesMax = 1024;
 
     public static bool TrySet(in SessionContext context, ReadOnlySpan<byte> name)

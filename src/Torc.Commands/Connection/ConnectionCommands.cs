@@ -65,7 +65,9 @@ internal static class ConnectionCommands
     private static bool IsSubscribed(Session session) =>
         session.Broker.Subscriber is { All: > 0 } || SentinelClient.Of(session) is { IsSubscribed: true };
 
-    /// <summary>To a RESP2 client among messages everything has their form.</summary>
+    /// <summary>
+    /// Answers PING with an array, because a subscribed RESP2 client expects every reply in the format of a message.
+    /// </summary>
     private static void AnswerSubscriber(in SessionContext context)
     {
         context.Reply.ArrayHeader(2);
@@ -95,7 +97,7 @@ internal static class ConnectionCommands
     private static void OnQuit(in SessionContext context)
     {
         context.Reply.Ok();
-        context.Session.Broker.Leave(); // the client may keep its end open
+        context.Session.Broker.Leave(); // unsubscribe now, because the client may keep its socket open
         context.Session.CloseAfterOutput = true;
     }
 

@@ -7,14 +7,14 @@ namespace Torc.Commands.Connection;
 /// <summary>Parses the options of CLIENT TRACKING, reporting the same errors as Redis in the same order.</summary>
 internal static class TrackingOptions
 {
-    /// <summary>Prefixes that one connection may have.</summary>
+    /// <summary>The maximum number of prefixes per connection.</summary>
     private const int PrefixesMax = 10_000;
 
-    /// <summary>The error, or null.</summary>
+    /// <summary>Parses the command. Returns an error message, or null on success.</summary>
     /// <param name="request">The command.</param>
-    /// <param name="now">What the connection tracks now; null: nothing.</param>
-    /// <param name="isOn">Whether it is to track.</param>
-    /// <param name="wanted">What it is to track.</param>
+    /// <param name="now">The connection's current tracking settings, or null if tracking is off.</param>
+    /// <param name="isOn">Whether the command turns tracking on.</param>
+    /// <param name="wanted">The requested tracking settings.</param>
     public static string? TryRead(Request request, Tracking? now, out bool isOn, out Tracking wanted)
     {
         wanted = new Tracking();
@@ -87,7 +87,10 @@ internal static class TrackingOptions
             : null;
     }
 
-    /// <summary>Prefixes come to those that the connection has. Without any it is told of all keys.</summary>
+    /// <summary>
+    /// Adds the new prefixes to the connection's existing ones. If none is given, it adds the empty prefix, which
+    /// matches all keys. Returns an error message, or null.
+    /// </summary>
     private static string? TryJoin(IReadOnlyList<byte[]> existing, List<byte[]> prefixes, ref Tracking wanted)
     {
         if (existing.Count + prefixes.Count > PrefixesMax)

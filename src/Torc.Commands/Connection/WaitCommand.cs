@@ -66,7 +66,9 @@ internal static class WaitCommand
         return false;
     }
 
-    /// <summary>A plan starts when all commands before it are answered.</summary>
+    /// <summary>
+    /// Replies immediately, because a plan starts only after all earlier commands have been answered.
+    /// </summary>
     private class Plan : CommandPlan
     {
         public override void Start(PlanContext context)
@@ -77,7 +79,8 @@ internal static class WaitCommand
 
         protected virtual void Answer(PlanContext context, int replicas) => context.Reply.Integer(replicas);
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => throw new InvariantException("WAIT asked for nothing");
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+            throw new InvariantException("WAIT issues no requests, but received a reply");
     }
 
     private sealed class LogPlan : Plan

@@ -8,7 +8,9 @@ namespace Torc.Commands.Dumps;
 internal static class DumpChecksum
 {
     private const ulong Polynomial = 0x95AC9329AC4BC9B5;
-    /// <summary>Eight tables of 256 entries. Table n gives the effect of a byte that n more bytes follow.</summary>
+    /// <summary>
+    /// Eight tables of 256 entries. Table n holds the CRC of each byte value followed by n zero bytes.
+    /// </summary>
     private static readonly ulong[] Tables =
         [.. Enumerable.Range(0, 8 * 256).Select(static index => Divide((byte)index, bits: 8 * (1 + (index / 256))))];
 

@@ -77,7 +77,7 @@ internal static class DumpCommands
         return error.IsEmpty && (ValueDump.TypeOf(payload)?.CheckClusterLevelOfDump(request, payload, reply) ?? true);
     }
 
-    /// <summary>The error in the options, empty when there is none.</summary>
+    /// <summary>Parses the options of RESTORE. Returns an error message, or an empty span on success.</summary>
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
     {
         options = default;

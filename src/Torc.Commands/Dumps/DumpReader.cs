@@ -25,7 +25,9 @@ internal ref struct DumpReader
         _expandedBytesMax = expandedBytesMax;
     }
 
-    /// <summary>What was compressed has more bytes than it may have. Nothing was expanded beyond that.</summary>
+    /// <summary>
+    /// Whether the decompressed data would exceed the size limit. Decompression stops before that happens.
+    /// </summary>
     public readonly bool IsTooLong => _expandedBytesMax < 0;
 
     /// <summary>How many more bytes may be decompressed.</summary>
@@ -35,13 +37,18 @@ internal ref struct DumpReader
 
     public readonly bool Failed => _parts.Failed;
 
-    /// <summary>All was read, and nothing was missing.</summary>
+    /// <summary>Whether the entire input was read without an error.</summary>
     public readonly bool IsComplete => _parts.Complete;
 
-    /// <summary>Opens a dump; false when its checksum is wrong. What a newer Redis wrote is read as long as its parts are known.</summary>
-    /// <param name="dump">The whole.</param>
-    /// <param name="expandedBytesMax">Of all that is compressed in it, together: a few bytes may say that they are gigabytes.</param>
-    /// <param name="reader">At its beginning.</param>
+    /// <summary>
+    /// Opens a dump, or returns false if its checksum is wrong. The version is not checked, so a dump from a newer
+    /// Redis is readable if it uses known encodings.
+    /// </summary>
+    /// <param name="dump">The entire payload, including its footer.</param>
+    /// <param name="expandedBytesMax">
+    /// The limit on the total decompressed size, because a small payload can claim to expand to gigabytes.
+    /// </param>
+    /// <param name="reader">A reader positioned at the start of the payload.</param>
     public static bool TryOpen(ReadOnlySpan<byte> dump, long expandedBytesMax, out DumpReader reader)
     {
         bool isWhole = dump.Length >= FooterBytes && BinaryPrimitives.ReadUInt64LittleEndian(dump[^8..]) == DumpChecksum.Of(dump[..^8]);
@@ -51,14 +58,16 @@ internal ref struct DumpReader
 
     public byte Byte() => _parts.ReadByte();
 
-    /// <summary>A number that always has eight bytes.</summary>
+    /// <summary>Reads a fixed-width 64-bit number.</summary>
     public ulong FixedNumber() => _parts.ReadUInt64();
 
     public ReadOnlySpan<byte> Take(int length) => _parts.Take(length);
 
     public ulong Number() => NumberFrom(_parts.ReadByte());
 
-    /// <summary>How many things follow: each takes a byte at least.</summary>
+    /// <summary>
+    /// Reads an item count. Fails if it exceeds the remaining bytes, because each item takes at least one byte.
+    /// </summary>
     public int Count() => CountFrom(_parts.ReadByte());
 
     public byte[] Text()

@@ -7,7 +7,7 @@ internal enum DumpType : byte
     List = 1,
     Set = 2,
 
-    /// <summary>With scores as texts.</summary>
+    /// <summary>A sorted set whose scores are stored as strings.</summary>
     OldSortedSet = 3,
     Hash = 4,
     SortedSet = 5,
@@ -24,18 +24,22 @@ internal enum DumpType : byte
     ListPackHash = 16,
     ListPackSortedSet = 17,
 
-    /// <summary>A list of several listpacks, and of long elements that are in none.</summary>
+    /// <summary>A quicklist whose nodes are listpacks or single large elements.</summary>
     ListPacks = 18,
     Stream = 19,
     ListPackSet = 20,
 
-    /// <summary>It also tells when consumers last got something.</summary>
+    /// <summary>
+    /// A stream that also records each consumer's active time, which is its last successful read or claim.
+    /// </summary>
     StreamWithActivity = 21,
 
     /// <summary>A hash with field TTLs, as Valkey 9 writes it. Previews of Redis 7.4 also used this number.</summary>
     ValkeyHashWithDeadlines = 22,
 
-    /// <summary>Previews of Redis 7.4: <see cref="ListPackHashWithDeadlines"/> without the earliest deadline.</summary>
+    /// <summary>
+    /// Previews of Redis 7.4: <see cref="ListPackHashWithDeadlines"/> without the earliest expiry time.
+    /// </summary>
     PreviewListPackHashWithDeadlines = 23,
     HashWithDeadlines = 24,
     ListPackHashWithDeadlines = 25,

@@ -41,9 +41,11 @@ internal static class DumpWriter
         to.Write(text);
     }
 
-    /// <summary>The end of a dump that is all that the buffer has.</summary>
-    /// <param name="to">The buffer.</param>
-    /// <param name="version">The oldest in which Redis knew all that is in there: older servers refuse a newer one.</param>
+    /// <summary>Appends the footer: the RDB version and the checksum.</summary>
+    /// <param name="to">A buffer that contains only this dump, because the checksum covers the whole buffer.</param>
+    /// <param name="version">
+    /// The oldest RDB version that supports the contents, because Redis rejects versions newer than its own.
+    /// </param>
     public static void End(ByteWriter to, ushort version)
     {
         to.WriteUInt16(version);

@@ -24,7 +24,7 @@ internal static class ElementDump
         }
     }
 
-    /// <summary>Writes the current element without its deadline.</summary>
+    /// <summary>Writes the current element without its expiry time.</summary>
     public static void WriteElement(ByteWriter to, RowKind kind, scoped in ElementReader elements)
     {
         DumpWriter.Text(to, elements.Name);
@@ -48,7 +48,7 @@ internal static class ElementDump
         }
     }
 
-    /// <summary>The earliest deadline of a field; 0 without any.</summary>
+    /// <summary>Returns the earliest expiry time of any field, or 0 if no field has a TTL.</summary>
     public static long LeastDeadline(ElementReader fields)
     {
         long least = 0;
@@ -60,7 +60,10 @@ internal static class ElementDump
         return least;
     }
 
-    /// <summary>Reads what the type announces, and packs it as a row has it. False: it is no such collection, or an empty one.</summary>
+    /// <summary>
+    /// Reads a collection in the given encoding, and converts it to Torc's stored format. Returns false if it is
+    /// malformed or empty.
+    /// </summary>
     public static bool TryRead(ref DumpReader parts, DumpType type, RowKind kind, ByteWriter value)
     {
         var elements = new ElementTable(kind, default, 0);
@@ -97,7 +100,9 @@ internal static class ElementDump
         {
             ulong afterLeast = hasDeadlines ? parts.Number() : 0;
             byte[] name = parts.Text(), fieldValue = kind == RowKind.Hash ? parts.Text() : [];
-            double score = kind != RowKind.SortedSet ? 0 : type == DumpType.SortedSet ? BitConverter.UInt64BitsToDouble(parts.FixedNumber()) : ReadScore(ref parts);
+            double score = kind != RowKind.SortedSet ? 0
+                : type == DumpType.SortedSet ? BitConverter.UInt64BitsToDouble(parts.FixedNumber())
+                : ReadScore(ref parts);
             long deadlineMs = afterLeast == 0 ? 0 : unchecked((long)(leastMs + afterLeast - 1));
             if (type == DumpType.ValkeyHashWithDeadlines && (long)parts.FixedNumber() is not -1 and long expiryMs)
                 deadlineMs = Math.Max(expiryMs, 1);
@@ -110,7 +115,7 @@ internal static class ElementDump
     {
         var items = new List<byte[]>();
         if (type == DumpType.ListPackHashWithDeadlines)
-            parts.FixedNumber(); // the earliest deadline, which the fields tell, too
+            parts.FixedNumber(); // skip the earliest expiry time, which can be derived from the fields
         if (!TryReadItems(ref parts, type, items))
             return false;
         int step = type == DumpType.ListPackHashWithDeadlines ? 3 : kind is RowKind.Hash or RowKind.SortedSet ? 2 : 1;
@@ -119,7 +124,8 @@ internal static class ElementDump
         {
             double score = 0;
             long deadlineMs = 0;
-            isRight = (kind != RowKind.SortedSet || ArgumentText.TryDouble(items[at + 1], out score)) && (step < 3 || ArgumentText.TryInteger(items[at + 2], out deadlineMs))
+            isRight = (kind != RowKind.SortedSet || ArgumentText.TryDouble(items[at + 1], out score))
+                && (step < 3 || ArgumentText.TryInteger(items[at + 2], out deadlineMs))
                 && TryAdd(ref elements, kind, items[at], kind == RowKind.Hash ? items[at + 1] : [], score, deadlineMs);
         }
         return isRight;
@@ -138,7 +144,8 @@ internal static class ElementDump
         bool isRight = true;
         for (int left = parts.Count(); left > 0 && isRight && !parts.Failed; left--)
         {
-            bool isPacked = type == DumpType.ZipLists || parts.Number() == 2; // 1: one long element
+            // 2 is a listpack node, and 1 is a plain node with one large element
+            bool isPacked = type == DumpType.ZipLists || parts.Number() == 2;
             byte[] some = parts.Text();
             if (!isPacked)
                 items.Add(some);

@@ -54,19 +54,23 @@ internal sealed class ListPackWriter : IDisposable
         EndItem(start);
     }
 
-    /// <summary>The whole.</summary>
+    /// <summary>Finishes the listpack and returns its bytes.</summary>
     public ReadOnlySpan<byte> End()
     {
         _to.WriteByte(0xFF);
         Span<byte> head = _to.Patch(0, HeadBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(head, (uint)_to.Length);
-        BinaryPrimitives.WriteUInt16LittleEndian(head[4..], (ushort)Math.Min(_items, ushort.MaxValue)); // the greatest: whoever wants to know has to count
+        // A count of 65,535 means "unknown", so the reader has to count the items.
+        BinaryPrimitives.WriteUInt16LittleEndian(head[4..], (ushort)Math.Min(_items, ushort.MaxValue));
         return _to.Written;
     }
 
     public void Dispose() => _to.Dispose();
 
-    /// <summary>The item's length, to be read from its end: seven bits a byte, of which only the first has no mark.</summary>
+    /// <summary>
+    /// Writes the item's length for backward traversal (backlen). Each byte holds seven bits, and all bytes but the
+    /// first have the high bit set.
+    /// </summary>
     private void EndItem(int start)
     {
         int length = _to.Length - start, bits = 7;

@@ -6,10 +6,10 @@ namespace Torc.Commands.Dumps;
 /// </summary>
 internal static class Lzf
 {
-    /// <summary>Three bytes repeat 264 at most.</summary>
+    /// <summary>The maximum expansion ratio: a 3-byte back reference produces at most 264 bytes.</summary>
     public const int GrowthMax = 88;
 
-    /// <summary>False when the output does not have exactly this length.</summary>
+    /// <summary>Decompresses the input. Returns false if it is malformed or does not fill the output exactly.</summary>
     public static bool TryExpand(ReadOnlySpan<byte> from, Span<byte> to)
     {
         int at = 0, written = 0;
@@ -53,7 +53,7 @@ internal static class Lzf
         return written == to.Length;
     }
 
-    /// <summary>Copies from the front: the source may run into what is written.</summary>
+    /// <summary>Copies forward one byte at a time, because a back reference may overlap its own output.</summary>
     private static void Repeat(ReadOnlySpan<byte> earlier, Span<byte> next)
     {
         for (int i = 0; i < next.Length; i++)

@@ -4,11 +4,12 @@ namespace Torc.Commands.Dumps;
 /// Parses Redis's compact encodings of small collections. Each has a header followed by items, which are strings or
 /// integers that stand for their decimal digits.
 /// <code>
-///  listpack   length u32 | items u16           | each: kind and length, contents, length backwards | 0xFF      since 7.0, and in streams
-///  ziplist    length u32 | last u32 | items u16 | each: length of the one before, kind and length, contents | 0xFF
-///  intset     bytes of an integer u32 | items u32 | each
-///  zipmap     fields u8 | each: length, field, length, unused bytes u8, value, those unused bytes | 0xFF
+///  listpack  total bytes u32 | count u16 | { encoding, data, backward length } | 0xFF
+///  ziplist   total bytes u32 | tail offset u32 | count u16 | { previous item's length, encoding, data } | 0xFF
+///  intset    integer width u32 | count u32 | { integer }
+///  zipmap    count u8 | { field length, field, value length, padding length u8, value, padding } | 0xFF
 /// </code>
+/// Braces mark the repeated part. Redis uses listpacks for streams, and since 7.0 for other types too.
 /// </summary>
 internal static class PackedItems
 {
@@ -82,7 +83,7 @@ internal static class PackedItems
     {
         < 0x80 => DumpReader.Digits(first),
         < 0xC0 => parts.Take(first & 0x3F).ToArray(),
-        < 0xE0 => DumpReader.Digits(((first & 0x1F) << 8 | parts.ReadByte()) << 19 >> 19), // 13 bits with a sign
+        < 0xE0 => DumpReader.Digits(((first & 0x1F) << 8 | parts.ReadByte()) << 19 >> 19), // sign-extend 13 bits
         < 0xF0 => parts.Take((first & 0x0F) << 8 | parts.ReadByte()).ToArray(),
         0xF0 => parts.Take((int)parts.ReadUInt32()).ToArray(),
         0xF1 => DumpReader.Digits((short)parts.ReadUInt16()),

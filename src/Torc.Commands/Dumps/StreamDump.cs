@@ -5,19 +5,20 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Commands.Dumps;
 
 /// <summary>
-/// A stream in a dump:
+/// Dumps and loads streams in Redis's RDB format. Braces stand for a count followed by that many repetitions. A raw ID
+/// takes 16 bytes, and [7.0] marks a field that was added in that Redis version.
 /// <code>
-///  listpacks: how many | each: first id, 16 bytes | listpack
-///  entries | last id | since 7.0: first id | greatest removed id | entries ever added
-///  groups: how many | each: name | last id | since 7.0: entries read | pending: how many | each: id, 16 bytes | delivered ms u64 | deliveries
-///     | consumers: how many | each: name | seen ms u64 | since 7.2: active ms u64 | pending: how many | each: id, 16 bytes
-///     | since 8.8: released entries: how many | each: id, 16 bytes
-///  since 8.6: idempotency duration | IDs per producer
-///     | producers: how many | each: name | how many | each: idempotency ID | entry id
-///     | IDs ever added | duplicates
+///  stream       { raw first ID | listpack } | length | last ID
+///               | [7.0] first ID, max deleted ID, entries added | { group } | [8.6] idempotency
+///  group        name | last ID | [7.0] entries read | { raw pending ID | delivery ms u64 | delivery count }
+///               | { consumer } | [8.8] { raw ID of an entry released by XNACK }
+///  consumer     name | seen ms u64 | [7.2] active ms u64 | { raw pending ID }
+///  idempotency  duration | IDs per producer | { producer name | { idempotency ID | entry ID } }
+///               | IDs added | duplicates
+///  listpack     entry count | deleted count | { shared field name } | 0 | the entries
+///  entry        flags | ms and sequence relative to the first ID | { name | value } | item count
 /// </code>
-/// The items of a listpack: entries | removed ones | names: how many | each | 0 |
-/// for each entry: flags | milliseconds and number since the first id | names: how many, and each before its value, unless it has the shared ones | values | items of this entry
+/// An entry that uses the shared field names stores only its values.
 /// </summary>
 internal static class StreamDump
 {
@@ -98,7 +99,7 @@ internal static class StreamDump
         ulong added = count;
         if (type != DumpType.OldStream)
         {
-            ReadId(ref parts); // the first entry's, which is known
+            ReadId(ref parts); // skip the first entry's ID, which is already known
             removedId = ReadId(ref parts);
             added = parts.Number();
         }
@@ -123,7 +124,10 @@ internal static class StreamDump
         return true;
     }
 
-    /// <summary>The idempotency counters are only statistics, so they alone do not call for a newer type.</summary>
+    /// <summary>
+    /// Chooses the oldest RDB type that can hold the stream. The idempotency counters are only statistics, so they
+    /// alone do not require a newer type.
+    /// </summary>
     private static DumpType TypeOf(in StreamView stream, long wallMs)
     {
         if (stream.HasReleasedEntries())
@@ -231,7 +235,7 @@ internal static class StreamDump
                 byte[] name = hasShared ? items[names + index] : items[at++];
                 fields.Add(name, items[at++]);
             }
-            at++; // how many items this entry has
+            at++; // skip the entry's item count
             if ((flags & RemovedFlag) == 0 && !stream.TryAdd(id, fields))
                 return false;
         }
@@ -239,7 +243,7 @@ internal static class StreamDump
         return true;
     }
 
-    /// <summary>A number among the items; -1 when there is none.</summary>
+    /// <summary>Reads the next item as an integer. Returns -1 if it is missing or not an integer.</summary>
     private static long Next(List<byte[]> items, ref int at) => at < items.Count && ArgumentText.TryInteger(items[at++], out long number) ? number : -1;
 
     private static void WriteGroup(ByteWriter to, StreamGroup group, DumpType type)
@@ -339,7 +343,9 @@ internal static class StreamDump
     /// <summary>The number of a stream's entries, and the IDs of the first and the last.</summary>
     public readonly record struct EntryTotals(int Count, StreamId FirstId, StreamId LastId)
     {
-        /// <summary>How many entries a group at an ID has read, which dumps before Redis 7.0 do not say.</summary>
+        /// <summary>
+        /// Derives a group's entries-read counter from its last ID, because dumps before Redis 7.0 omit it.
+        /// </summary>
         public long CountUpTo(StreamId id, StreamId streamEnd) =>
             Count == 0 || id == streamEnd ? Count
             : id > FirstId ? StreamGroup.ReadUnknown

@@ -9,7 +9,10 @@ namespace Torc.Commands.Feeds;
 /// <summary>Writes the value fields of feed entries, as docs/reference/feed-entries.md describes them.</summary>
 internal sealed class ChangeFormat : IChangeFormat
 {
-    /// <summary>A comparison also collects the other side and moved elements, so it may exceed the limit.</summary>
+    /// <summary>
+    /// How many times the entry size limit a comparison may use, because it collects both old and new elements,
+    /// including those that only moved.
+    /// </summary>
     private const int ComparedPerWrittenByte = 4;
 
     public string TypeNameOf(RowKind kind) => DataTypes.NameOf(kind);
@@ -48,7 +51,7 @@ internal sealed class ChangeFormat : IChangeFormat
             wanted.HasFlag(FeedValues.New) ? Fields(kind, now, isNew: true, isWhole: false) : []);
     }
 
-    /// <summary>Drops the elements that have only moved from both lists, and returns those that are gone.</summary>
+    /// <summary>Removes unchanged elements from both lists, and returns the elements that were deleted.</summary>
     private static List<ChangedElement> Match(List<ChangedElement> old, List<ChangedElement> now)
     {
         if (old.Count == 0 || now.Count == 0)
@@ -62,7 +65,10 @@ internal sealed class ChangeFormat : IChangeFormat
         return old.FindAll(element => !byName.ContainsKey(element.Name));
     }
 
-    /// <summary>Returns null if the value is too large, or is a Bloom filter, whose bits mean nothing.</summary>
+    /// <summary>
+    /// Formats an entire value. Returns null if it is too large, or is a Bloom filter, whose bits are of no use to a
+    /// consumer.
+    /// </summary>
     private static byte[]? Whole(in RowView row, long wallMs, bool isNew, int bytesMax)
     {
         if (row.Kind == RowKind.None)

@@ -10,8 +10,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Feeds;
 
 /// <summary>
-/// Has the first map of a feed's start or drop decided, and waits while <see cref="FeedLifecycle"/> does the rest. That
-/// work does not depend on the client, and a repeated command joins the wait.
+/// The base of TORC.FEED CREATE and DROP. It proposes the cluster map that begins the change, and then waits while
+/// <see cref="FeedLifecycle"/> does the rest. That work continues if the client disconnects, and a repeated command
+/// waits for the same change.
 /// </summary>
 internal abstract class FeedChangePlan() : MapPlan("the feeds")
 {
@@ -33,10 +34,14 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
             Poll(context);
     }
 
-    /// <summary>Whether this command, or an equal one, has already changed the map. Any thread may call it.</summary>
+    /// <summary>
+    /// Whether this command, or an identical one, has already changed the map. Any thread may call it.
+    /// </summary>
     protected abstract bool HasBegun(ClusterMap map);
 
-    /// <summary>The error that keeps the change from following this map, or null. Any thread may call it.</summary>
+    /// <summary>
+    /// Returns the error that prevents applying the change to this map, or null. Any thread may call it.
+    /// </summary>
     protected abstract string? FindObstacle(ClusterMap map);
 
     protected abstract ClusterMap Apply(ClusterMap map);
@@ -49,7 +54,10 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
         context.Finish();
     }
 
-    /// <summary>Returns true if the change has to be proposed. Otherwise it replies, or joins the wait.</summary>
+    /// <summary>
+    /// Returns true if the change has to be proposed. Otherwise it replies with an error, or waits for the change that
+    /// is already in progress.
+    /// </summary>
     protected bool IsNeeded(PlanContext context)
     {
         ClusterMap map = context.Session.View.Map!;

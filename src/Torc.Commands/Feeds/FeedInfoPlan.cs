@@ -10,7 +10,9 @@ namespace Torc.Commands.Feeds;
 /// <summary>TORC.FEED INFO: the definition of a feed, and one read of each of its streams.</summary>
 internal sealed class FeedInfoPlan : PartsPlan
 {
-    /// <summary><c>stream</c>: that stream's part of the reply.</summary>
+    /// <summary>
+    /// The internal command that takes a stream's key, and returns that stream's section of the reply.
+    /// </summary>
     public const string StreamInfo = "torc.feed.stream";
 
     private FeedDefinition _feed = null!;

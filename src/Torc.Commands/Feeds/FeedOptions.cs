@@ -30,7 +30,10 @@ public static class FeedOptions
         return error is null;
     }
 
-    /// <summary>Returns an error, or null. The feed gets its ID and place when it is added to the map.</summary>
+    /// <summary>
+    /// Parses the arguments, and returns an error or null. The feed's ID and physical database number are assigned when
+    /// it is added to the cluster map.
+    /// </summary>
     internal static string? Parse(Request request, out FeedDefinition feed)
     {
         CommandBuffer arguments = request.Arguments;

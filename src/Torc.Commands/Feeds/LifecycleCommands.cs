@@ -8,7 +8,11 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Feeds;
 
-/// <summary>The internal commands that <see cref="FeedLifecycle"/> runs.</summary>
+/// <summary>
+/// The internal commands with which <see cref="FeedLifecycle"/> starts and drops change feeds. They are sent by the
+/// driver, which is the node in charge of that work. An outbox is a hidden list of one key's changes that have not
+/// reached the feed's stream yet.
+/// </summary>
 internal static class LifecycleCommands
 {
     private const int ScanBudgetRecords = 1_000;
@@ -31,7 +35,10 @@ internal static class LifecycleCommands
         },
     ];
 
-    /// <summary>NoMulti keeps the command out of transactions, so that its handler runs at the coordinator.</summary>
+    /// <summary>
+    /// Builds the spec of a command on a feed's stream. NoMulti keeps it out of transactions, so that its handler runs
+    /// at the coordinator.
+    /// </summary>
     private static CommandSpec OnStream(string name, WriteHandler handler, string summary) => new()
     {
         Name = name,
@@ -57,7 +64,10 @@ internal static class LifecycleCommands
         context.Reply.Integer(feed.StartMs);
     }
 
-    /// <summary>If an earlier driver has deleted the stream, the row's timestamp stands in for its last ID.</summary>
+    /// <summary>
+    /// Deletes the stream, and replies with an upper bound on the time of its last entry. If an earlier driver has
+    /// already deleted the stream, the write's timestamp serves as the bound.
+    /// </summary>
     private static void OnClose(ref WriteContext context)
     {
         if (FindFeed(context, FeedState.Dropping) is null)
@@ -68,8 +78,9 @@ internal static class LifecycleCommands
     }
 
     /// <summary>
-    /// Stops an outdated driver, which could otherwise delete the stream of a later feed with the same name. If the
-    /// coordinator's map is outdated too, the replicas refuse its epoch.
+    /// Finds the feed by ID, or writes an error if it is not in the expected state. This stops an outdated driver from
+    /// deleting the stream of a later feed with the same name. If the coordinator's map is outdated too, the replicas
+    /// reject its epoch.
     /// </summary>
     private static FeedDefinition? FindFeed(in WriteContext context, FeedState state)
     {

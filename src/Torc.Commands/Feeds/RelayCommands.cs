@@ -9,7 +9,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Feeds;
 
-/// <summary>The handlers of <see cref="RelaySteps"/>.</summary>
+/// <summary>
+/// The handlers of <see cref="RelaySteps"/>. A write first records its change feed entry in the key's outbox, a hidden
+/// list. The relay then uses these commands to move the entries to the feed's stream.
+/// </summary>
 internal static class RelayCommands
 {
     private const string Since = "1.0.0";
@@ -75,7 +78,10 @@ internal static class RelayCommands
         context.Reply.Integer(removed);
     }
 
-    /// <summary>A stream that reached the size limit of a row would stop its feed, and its groups too.</summary>
+    /// <summary>
+    /// Returns a stream's retention limit in bytes. It stays below the maximum row size, because a full row would block
+    /// both the feed and its consumer groups.
+    /// </summary>
     private static long BytesMaxOf(FeedDefinition feed, in WriteContext context) =>
         Math.Min(feed.MaxBytes / feed.Streams, context.IsPaged ? PagedBytesMax : context.RowBytesMax / 4L * 3);
 
@@ -95,7 +101,9 @@ internal static class RelayCommands
         context.Reply.Ok();
     }
 
-    /// <summary>The ID keeps a late command away from a newer feed with the same name.</summary>
+    /// <summary>
+    /// Finds the feed by ID, so that a delayed command cannot affect a newer feed with the same name.
+    /// </summary>
     private static FeedDefinition? FindFeed(in WriteContext context)
     {
         if (context.Feeds.Find(NumberArgument.At(context.Arguments, 2)) is { HasStreams: true } feed)

@@ -7,8 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Feeds;
 
 /// <summary>
-/// The steps of <see cref="RelaySteps.Move"/>. A transaction commits even if a step fails, so entries leave their
-/// outboxes only after the stream has accepted them.
+/// Runs <see cref="RelaySteps.Move"/>, which moves change feed entries from outboxes (hidden per-key lists) to the
+/// feed's stream. A transaction commits even if a step fails, so entries are removed from their outboxes only after the
+/// stream has accepted them.
 /// </summary>
 internal sealed class RelayPlan : PartsPlan
 {

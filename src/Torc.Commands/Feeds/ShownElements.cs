@@ -14,7 +14,7 @@ internal static class ShownElements
     {
         if (kind != RowKind.Series)
             return (Of(kind, difference.Removed), Of(kind, difference.Added));
-        // One more sample rewrites a whole block, so the unchanged ones are dropped before they are formatted.
+        // Adding one sample rewrites a whole block, so drop the unchanged samples before formatting.
         List<Sample> old = SamplesIn(difference.Removed), now = SamplesIn(difference.Added);
         return ([.. old.Except(now).Select(Of)], [.. now.Except(old).Select(Of)]);
     }
@@ -31,7 +31,7 @@ internal static class ShownElements
 
     private static ChangedElement Of(Sample sample) => new(DumpReader.Digits(sample.Time), Digits(sample.Value));
 
-    /// <summary>The last element of a series is its header.</summary>
+    /// <summary>Decodes the samples in a time series' blocks. It skips the last element, which is the header.</summary>
     private static List<Sample> SamplesIn(List<ChangedElement> blocks)
     {
         List<Sample> samples = [];

@@ -8,10 +8,10 @@ namespace Torc.Commands.Geospatial;
 /// <summary>Parses and formats coordinates and distances.</summary>
 internal static class GeoArguments
 {
-    /// <summary>Coordinates have so many digits behind the point, unless the last ones are 0.</summary>
+    /// <summary>Coordinates are formatted with 17 decimal places, without trailing zeros.</summary>
     private const int CoordinateDigits = 17, CoordinateBytesMax = 32;
 
-    /// <summary>The place in two arguments; null, with what is wrong, when there is none.</summary>
+    /// <summary>Parses a longitude and a latitude. Returns null and sets the error if they are invalid.</summary>
     public static GeoPoint? PointAt(CommandBuffer arguments, int at, ref string? error)
     {
         if (!ArgumentText.TryDouble(arguments[at], out double longitude) || !ArgumentText.TryDouble(arguments[at + 1], out double latitude))
@@ -26,7 +26,7 @@ internal static class GeoArguments
         return null;
     }
 
-    /// <summary>How many metres a unit has; 0 when it is none, with what is wrong.</summary>
+    /// <summary>Returns the number of meters in a unit. Returns 0 and sets the error if the unit is unknown.</summary>
     public static double MetresIn(ReadOnlySpan<byte> unit, ref string? error)
     {
         double metres = unit.Is("m"u8) ? 1 : unit.Is("km"u8) ? 1000 : unit.Is("ft"u8) ? 0.3048 : unit.Is("mi"u8) ? 1609.34 : 0;
@@ -35,7 +35,7 @@ internal static class GeoArguments
         return metres;
     }
 
-    /// <summary>A distance with four digits behind the point.</summary>
+    /// <summary>Writes a distance with four decimal places.</summary>
     public static void ReplyDistance(double distance, ByteWriter reply)
     {
         Span<byte> text = stackalloc byte[CoordinateBytesMax];
@@ -44,7 +44,9 @@ internal static class GeoArguments
         reply.Bulk(text[..length]);
     }
 
-    /// <summary>Longitude and latitude. A client of RESP3 gets doubles in the same words.</summary>
+    /// <summary>
+    /// Writes a longitude and a latitude, as strings in RESP2 and as doubles with the same digits in RESP3.
+    /// </summary>
     public static void ReplyPoint(in GeoPoint point, RespProtocol protocol, ByteWriter reply)
     {
         reply.ArrayHeader(2);

@@ -7,13 +7,21 @@ namespace Torc.Commands.Geospatial;
 /// </summary>
 internal readonly record struct GeoCell(uint Column, uint Row, int Steps)
 {
-    /// <summary>A score is exact up to 53 bits.</summary>
+    /// <summary>
+    /// The finest grid. Its cell numbers have 52 bits, which a double's 53-bit precision stores exactly.
+    /// </summary>
     public const int StepsMax = 26;
 
     public const double LongitudeMax = 180, LatitudeMax = 85.05112878;
 
-    /// <summary>What keeps every second bit, every second pair, and so on.</summary>
-    private static ReadOnlySpan<ulong> Masks => [0x5555555555555555, 0x3333333333333333, 0x0F0F0F0F0F0F0F0F, 0x00FF00FF00FF00FF, 0x0000FFFF0000FFFF, 0x00000000FFFFFFFF];
+    /// <summary>
+    /// Masks for bit interleaving, which select every other bit, every other pair of bits, and so on.
+    /// </summary>
+    private static ReadOnlySpan<ulong> Masks =>
+    [
+        0x5555555555555555, 0x3333333333333333, 0x0F0F0F0F0F0F0F0F,
+        0x00FF00FF00FF00FF, 0x0000FFFF0000FFFF, 0x00000000FFFFFFFF
+    ];
 
     public ulong Number => Spread(Row) | Spread(Column) << 1;
 
@@ -25,14 +33,17 @@ internal readonly record struct GeoCell(uint Column, uint Row, int Steps)
 
     public double North => Edge(Row + 1, LatitudeMax);
 
-    /// <summary>The field that a point is in.</summary>
+    /// <summary>Returns the cell that contains a point.</summary>
     public static GeoCell At(in GeoPoint point, int steps, double latitudeMax = LatitudeMax) =>
         new(Part(point.Longitude, LongitudeMax, steps), Part(point.Latitude, latitudeMax, steps), steps);
 
-    /// <summary>The field whose number is a score.</summary>
+    /// <summary>Decodes a sorted set score into its cell.</summary>
     public static GeoCell Of(double score) => new(Gather((ulong)score >> 1), Gather((ulong)score), StepsMax);
 
-    /// <summary>A field to the east and to the north, or to the west and to the south with negative numbers. Behind the edge it goes on at the other side.</summary>
+    /// <summary>
+    /// Returns the cell at an offset to the east and north. Negative offsets go west and south, and the grid wraps
+    /// around at its edges.
+    /// </summary>
     public GeoCell Beside(int east, int north) => this with { Column = Move(Column, east), Row = Move(Row, north) };
 
     private static uint Part(double degrees, double max, int steps) => (uint)((degrees + max) / (max + max) * (1UL << steps));

@@ -7,12 +7,12 @@ internal readonly record struct GeoPoint(double Longitude, double Latitude)
 
     private const double Radians = Math.PI / 180;
 
-    /// <summary>Of a geohash as others write it: they divide the map up to the poles.</summary>
+    /// <summary>The latitude limit of a standard geohash, whose grid extends to the poles.</summary>
     private const double PoleLatitude = 90;
 
     private const int HashLength = 11, HashBits = 5;
 
-    /// <summary>The place of a member: the middle of its field.</summary>
+    /// <summary>Decodes a member's score into a position, which is the center of its geohash cell.</summary>
     public static GeoPoint Of(double score)
     {
         GeoCell cell = GeoCell.Of(score);
@@ -23,14 +23,14 @@ internal readonly record struct GeoPoint(double Longitude, double Latitude)
 
     public bool IsOnMap => Math.Abs(Longitude) <= GeoCell.LongitudeMax && Math.Abs(Latitude) <= GeoCell.LatitudeMax;
 
-    /// <summary>What a sorted set keeps of the place.</summary>
+    /// <summary>The position encoded as a sorted set score.</summary>
     public double Score => GeoCell.At(this, GeoCell.StepsMax).Number;
 
     public static double ToRadians(double degrees) => degrees * Radians;
 
     public static double ToDegrees(double radians) => radians / Radians;
 
-    /// <summary>Metres along the surface, by the haversine formula.</summary>
+    /// <summary>Returns the great-circle distance in meters, using the haversine formula.</summary>
     public double DistanceTo(in GeoPoint other)
     {
         double across = Math.Sin((ToRadians(other.Longitude) - ToRadians(Longitude)) / 2);
@@ -40,10 +40,13 @@ internal readonly record struct GeoPoint(double Longitude, double Latitude)
         return 2 * EarthRadiusMetres * Math.Asin(Math.Sqrt(along * along + Math.Cos(own) * Math.Cos(others) * across * across));
     }
 
-    /// <summary>Metres to the other one's latitude.</summary>
+    /// <summary>Returns the north-south distance to another point, in meters.</summary>
     public double DistanceNorth(in GeoPoint other) => EarthRadiusMetres * Math.Abs(ToRadians(other.Latitude) - ToRadians(Latitude));
 
-    /// <summary>The geohash that other programs know. A score has bits for ten letters only; the last one is always 0.</summary>
+    /// <summary>
+    /// Writes the standard 11-character geohash. A score only has enough bits for ten characters, so the last is always
+    /// '0'.
+    /// </summary>
     public void WriteHash(Span<byte> to)
     {
         ulong number = GeoCell.At(this, GeoCell.StepsMax, PoleLatitude).Number;

@@ -13,13 +13,15 @@ internal static class GeoSearch
     /// <summary>The approximate memory of one result, without its name.</summary>
     private const int FoundBytes = 64;
 
-    /// <param name="Name">Of the member.</param>
-    /// <param name="Score">Says where it is.</param>
-    /// <param name="Distance">In the unit that was asked for.</param>
-    /// <param name="Cell">Which of the fields around the middle it is in: as in Redis, what is not sorted comes in their order.</param>
+    /// <param name="Name">The member's name.</param>
+    /// <param name="Score">The member's score, which encodes its position.</param>
+    /// <param name="Distance">The distance from the center, in the requested unit.</param>
+    /// <param name="Cell">
+    /// The index of the searched cell that contains the member. As in Redis, unsorted results are in cell order.
+    /// </param>
     public readonly record struct Found(byte[] Name, double Score, double Distance, int Cell);
 
-    /// <summary>Null when the member that is to be the middle is not there.</summary>
+    /// <summary>Runs the search. Returns null if the member given as the center does not exist.</summary>
     public static List<Found>? Find(ElementReader members, CommandBuffer arguments, in GeoSearchOptions options)
     {
         GeoPoint center = options.Center ?? options.Polygon?.Centroid() ?? default;
@@ -76,7 +78,9 @@ internal static class GeoSearch
         }
     }
 
-    /// <summary>Sorts, and leaves as many as are wanted. A number of members means the nearest ones, unless any will do.</summary>
+    /// <summary>
+    /// Sorts the results and applies COUNT, which selects the nearest members unless ANY or DESC is given.
+    /// </summary>
     private static void Arrange(List<Found> found, in GeoSearchOptions options)
     {
         int wanted = options.Count == 0 ? found.Count : (int)Math.Min(options.Count, found.Count);

@@ -22,11 +22,13 @@ internal static class GeoSearchCommands
     [
         Reading("geosearch", -7, "6.2.0", "key" + Around + Parts, GeoSearchForm.Search,
             "Finds the members that lie within a circle, rectangle or polygon. Only a polygon needs no center."),
-        GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + Around + " [STOREDIST]", static () => new Plan(GeoSearchForm.Store, sourceAt: 2), KeyPositions.Two,
+        GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + Around + " [STOREDIST]",
+            static () => new Plan(GeoSearchForm.Store, sourceAt: 2), KeyPositions.Two,
             ["OW update", "RO access"],
                 "Like GEOSEARCH, but stores the members at the destination key.",
                 isWrite: true,
-            check: static (request, reply) => Check(request, GeoSearchForm.Store, mayStore: true, reply)) with { EventsOfPlan = EventsOf, IsTransaction = static _ => true },
+            check: static (request, reply) => Check(request, GeoSearchForm.Store, mayStore: true, reply))
+                with { EventsOfPlan = EventsOf, IsTransaction = static _ => true },
         Storing("georadius", -6, Point + Kept, GeoSearchForm.Radius,
             "Finds the members within a radius of a point, and returns or stores them.")
             with { EventsOfPlan = EventsOf },
@@ -39,32 +41,39 @@ internal static class GeoSearchCommands
             "Finds the members within a radius of another member. This is the read-only form of GEORADIUSBYMEMBER."),
     ];
 
-    /// <summary>Where the key stands that a call stores in; 0 for none.</summary>
+    /// <summary>
+    /// Returns the argument index of the destination key, or 0 if the command does not store its result.
+    /// </summary>
     private static int StoreAt(CommandBuffer arguments, string command)
     {
         GeoSearchForm form = command == "geosearchstore" ? GeoSearchForm.Store : command == "georadius" ? GeoSearchForm.Radius : GeoSearchForm.RadiusByMember;
         return GeoSearchOptions.TryParse(arguments, form, mayStore: true, out GeoSearchOptions options) is null ? options.StoreAt : 0;
     }
 
-    /// <summary>The same for a command that begins at a place; the last option counts.</summary>
+    /// <summary>
+    /// Finds the destination key of a command that starts at argument <paramref name="from"/>. The last STORE or
+    /// STOREDIST option wins.
+    /// </summary>
     private static int FindStore(CommandBuffer arguments, int from)
     {
         int found = 0;
         for (int at = from + 5; at < arguments.Count - 1; at++)
         {
             if (arguments[at].Is("STORE"u8) || arguments[at].Is("STOREDIST"u8))
-                found = ++at; // which may be named as an option
+                found = ++at; // skip the key, which might itself be named STORE
         }
         return found;
     }
 
     private static CommandSpec Reading(string name, int arity, string since, string syntax, GeoSearchForm form, string summary) => GeoCommands.Family.Read(
-        name, arity, since, syntax, (in ReadContext context) => OnRead(context, form, mayStore: false), summary, check: (request, reply) => Check(request, form, mayStore: false, reply));
+        name, arity, since, syntax, (in ReadContext context) => OnRead(context, form, mayStore: false), summary,
+        check: (request, reply) => Check(request, form, mayStore: false, reply));
 
     private static CommandSpec Storing(string name, int arity, string syntax, GeoSearchForm form, string summary)
     {
         CommandSpec spec = GeoCommands.Family.Plan(
-            name, arity, "3.2.0", syntax, () => new Plan(form, sourceAt: 1), KeyPositions.One, MayStore, summary, isWrite: true, check: (request, reply) => Check(request, form, mayStore: true, reply));
+            name, arity, "3.2.0", syntax, () => new Plan(form, sourceAt: 1), KeyPositions.One, MayStore, summary,
+            isWrite: true, check: (request, reply) => Check(request, form, mayStore: true, reply));
         return spec with
         {
             Flags = spec.Flags | CommandFlags.MovableKeys,
@@ -104,7 +113,7 @@ internal static class GeoSearchCommands
         return request.Dialect.MissingGeoMemberError(member[..Math.Min(member.Length, shownBytesMax)].Text());
     }
 
-    /// <summary>Keeps what was found.</summary>
+    /// <summary>Runs the search and stores the results in the destination key.</summary>
     private sealed class Plan(GeoSearchForm form, int sourceAt) : CollectionsPlan
     {
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.Add(sourceAt);
@@ -114,7 +123,9 @@ internal static class GeoSearchCommands
             if (!AreOf(context, rows, RowKind.SortedSet))
                 return;
             GeoSearchOptions.TryParse(context.Arguments, form, mayStore: true, out GeoSearchOptions options);
-            List<GeoSearch.Found>? found = rows[0] is { } row ? GeoSearch.Find(new ElementReader(RowKind.SortedSet, row.Value, 0), context.Arguments, options) : [];
+            List<GeoSearch.Found>? found = rows[0] is { } row
+                ? GeoSearch.Find(new ElementReader(RowKind.SortedSet, row.Value, 0), context.Arguments, options)
+                : [];
             if (found is null)
             {
                 context.Reply.Error(MissingMember(context.Call, options));

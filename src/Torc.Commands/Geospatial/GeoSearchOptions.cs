@@ -19,19 +19,19 @@ internal enum GeoSearchForm
     RadiusByMember,
 }
 
-/// <summary>What to look for, where, and what to say of it.</summary>
+/// <summary>The parsed arguments of a geospatial search: its area, order, limit and reply format.</summary>
 internal struct GeoSearchOptions
 {
     private double _width, _height;
     private bool _isBox, _hasShape;
 
-    /// <summary>The middle, unless it is a member.</summary>
+    /// <summary>The center of the search, if it was given as coordinates.</summary>
     public GeoPoint? Center { readonly get; private set; }
 
-    /// <summary>Where the member stands that is the middle; 0 for none.</summary>
+    /// <summary>The argument index of the member at the center, or 0 if there is none.</summary>
     public int MemberAt { readonly get; private set; }
 
-    /// <summary>Metres of the unit in which distances are answered.</summary>
+    /// <summary>The distance unit, in meters.</summary>
     public double Unit { readonly get; private set; }
 
     public bool WithDistance { readonly get; private set; }
@@ -40,19 +40,21 @@ internal struct GeoSearchOptions
 
     public bool WithPoint { readonly get; private set; }
 
-    /// <summary>The nearest first, or the furthest; null: in no order that means anything.</summary>
+    /// <summary>True for DESC (farthest first), false for ASC, and null if no order was requested.</summary>
     public bool? IsDescending { readonly get; private set; }
 
-    /// <summary>0 for all.</summary>
+    /// <summary>The maximum number of results, or 0 for no limit.</summary>
     public long Count { readonly get; private set; }
 
-    /// <summary>The first ones that are found will do.</summary>
+    /// <summary>
+    /// Whether ANY was given, so the search stops at the first matches instead of finding the nearest.
+    /// </summary>
     public bool IsAny { readonly get; private set; }
 
-    /// <summary>Where the key stands that gets the result; 0 for none.</summary>
+    /// <summary>The argument index of the destination key, or 0 if there is none.</summary>
     public int StoreAt { readonly get; private set; }
 
-    /// <summary>What is kept are distances, not places.</summary>
+    /// <summary>Whether the stored scores are distances (STOREDIST) instead of positions.</summary>
     public bool StoresDistance { readonly get; private set; }
 
     public GeoPolygon? Polygon { readonly get; private set; }
@@ -60,7 +62,7 @@ internal struct GeoSearchOptions
     public readonly GeoShape Shape(in GeoPoint center) =>
         new(center, _isBox, _width * Unit, _height * Unit) { Polygon = Polygon };
 
-    /// <summary>Null when the arguments are right, else what is wrong.</summary>
+    /// <summary>Parses the arguments. Returns an error message, or null on success.</summary>
     public static string? TryParse(
         CommandBuffer arguments, GeoSearchForm form, bool mayStore, out GeoSearchOptions options,
         Dialect? dialect = null)
@@ -207,7 +209,8 @@ internal struct GeoSearchOptions
     private readonly string? Conflict(CommandBuffer arguments, GeoSearchForm form, Dialect dialect)
     {
         if (StoreAt > 0 && (WithDistance || WithHash || WithPoint))
-            return $"ERR {(form == GeoSearchForm.Store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")} is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
+            return $"ERR {(form == GeoSearchForm.Store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")} is not "
+                + "compatible with WITHDIST, WITHHASH and WITHCOORD options";
         if (Center is null && MemberAt == 0 && Polygon is null)
             return $"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {arguments[0].Text()}";
         if (!_hasShape)

@@ -1,19 +1,21 @@
 namespace Torc.Commands.Geospatial;
 
 /// <summary>A circle, a rectangle or a polygon around a point.</summary>
-/// <param name="Width">In metres; of a circle twice its radius.</param>
-/// <param name="Height">The same for a circle.</param>
+/// <param name="Width">The width in meters. For a circle, this is the diameter.</param>
+/// <param name="Height">The height in meters. For a circle, this is the diameter.</param>
 internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Width, double Height)
 {
-    /// <summary>Half the way around the earth on the map that fields divide.</summary>
+    /// <summary>Half the width of the Mercator projection, which is half the earth's circumference.</summary>
     private const double MapMetresMax = 20037726.37;
 
     /// <summary>If set, the polygon takes the place of the width and height.</summary>
     public GeoPolygon? Polygon { get; init; }
 
-    /// <summary>The fields to look in, in the order in which their members are answered. Together they cover the shape.</summary>
-    /// <param name="cells">Room for nine.</param>
-    /// <returns>How many there are.</returns>
+    /// <summary>
+    /// Finds the geohash cells that cover the shape, in the order in which their members are returned.
+    /// </summary>
+    /// <param name="cells">Receives up to nine cells.</param>
+    /// <returns>The number of cells.</returns>
     public int Cover(Span<GeoCell> cells)
     {
         GeoBounds bounds = Polygon?.Bounds() ?? BoundsAroundCenter();
@@ -35,7 +37,9 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
         return count;
     }
 
-    /// <summary>Whether a point is inside, and how far from the middle.</summary>
+    /// <summary>
+    /// Whether the shape contains a point. If so, it also returns the point's distance from the center.
+    /// </summary>
     public bool Contains(in GeoPoint point, out double distance)
     {
         distance = 0;
@@ -62,7 +66,10 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
         return cell.Steps > 1 && bounds.Exceeds(cell) ? GeoCell.At(Center, cell.Steps - 1) : cell;
     }
 
-    /// <summary>The centroid of a wide polygon can lie outside its bounds, and even off the map.</summary>
+    /// <summary>
+    /// Finds a cell that, with its neighbors, covers the polygon. It may take several tries, because the centroid of a
+    /// wide polygon can lie outside its bounds, and even off the map.
+    /// </summary>
     private GeoCell CenterCellOfPolygon(in GeoBounds bounds)
     {
         for (int steps = StepsFor(bounds.ReachFrom(Center)); steps >= 1 && Center.IsOnMap; steps--)
@@ -74,7 +81,10 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
         return new GeoCell(Column: 0, Row: 0, Steps: 1); // With its neighbors, this cell covers the whole map.
     }
 
-    /// <summary>So many steps that a field and those around it reach far enough, more or less: fields near the poles are narrow.</summary>
+    /// <summary>
+    /// Estimates the grid precision at which a cell and its neighbors cover a radius. It uses a coarser grid near the
+    /// poles, where cells are narrow.
+    /// </summary>
     private int StepsFor(double metres)
     {
         if (metres == 0)

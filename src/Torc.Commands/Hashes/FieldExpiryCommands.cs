@@ -13,6 +13,7 @@ namespace Torc.Commands.Hashes;
 /// </summary>
 internal static class FieldExpiryCommands
 {
+    /// <summary>The per-field reply codes of HEXPIRE and related commands.</summary>
     private const long NoField = -2, NoDeadline = -1, Refused = 0, Done = 1, Ended = 2;
 
     private static readonly byte Deleted = KeyEvents.Find("hdel");
@@ -43,7 +44,8 @@ internal static class FieldExpiryCommands
     ];
 
     private static CommandSpec Expire(string name, ExpiryUnit unit, string amount, string summary) => HashCommands.Family.Change(
-        name, -6, "7.4.0", $"key {amount} [NX | XX | GT | LT] FIELDS numfields field [field ...]", (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
+        name, -6, "7.4.0", $"key {amount} [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+        (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
         check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit));
 
     private static CommandSpec Ask(string name, Func<long, long, long> tell, string summary) => HashCommands.Family.Read(
@@ -81,13 +83,19 @@ internal static class FieldExpiryCommands
         context.StoreIf(changed, RowKind.Hash, ref fields);
     }
 
-    /// <summary>A large hash cannot store TTLs, so a command that may set one has to open all of it.</summary>
+    /// <summary>
+    /// Opens the hash for an update. The format of large hashes cannot store TTLs, so a command that may set a TTL has
+    /// to load all fields.
+    /// </summary>
     internal static bool TryFields(scoped in WriteContext context, long? expiryTime, out ElementTable fields) =>
         expiryTime > context.Now.WallMs
             ? context.TryElements(RowKind.Hash, out fields)
             : context.TryPartialElements(RowKind.Hash, out fields);
 
-    /// <summary>Reports the fields that a TTL in the past has removed, if the dialect calls that an expiry.</summary>
+    /// <summary>
+    /// Reports the fields that were removed by an expiry time in the past, if the emulated server (Redis or Valkey)
+    /// treats that as an expiry instead of a delete.
+    /// </summary>
     internal static void ReportExpired(ref WriteContext context, int count)
     {
         if (count > 0 && context.Request.Dialect.PastTtlIsExpiry)

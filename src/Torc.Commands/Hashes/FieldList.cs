@@ -6,8 +6,8 @@ namespace Torc.Commands.Hashes;
 /// <summary>
 /// The <c>FIELDS count field …</c> clause of a hash command, optionally with a value after each field.
 /// </summary>
-/// <param name="First">Where the first field stands.</param>
-/// <param name="Count">Of fields.</param>
+/// <param name="First">The argument index of the first field.</param>
+/// <param name="Count">The number of fields.</param>
 internal readonly record struct FieldList(int First, int Count)
 {
     private const int KeywordAt = 2;

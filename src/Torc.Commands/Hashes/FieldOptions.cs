@@ -61,7 +61,9 @@ internal struct FieldOptions
     public readonly long? ExpiryTime(Instant now) =>
         _unit == ExpiryUnit.None ? null : ExpiryOption.Deadline(_expiryMs, _unit, now);
 
-    /// <summary>Checks that the fields end the command, if the dialect requires that.</summary>
+    /// <summary>
+    /// Checks that FIELDS is the last clause, if the emulated server (Redis or Valkey) requires that.
+    /// </summary>
     private readonly string? CheckLastClause(CommandBuffer arguments, Dialect dialect)
     {
         if (dialect.FieldCountError is not { } error)

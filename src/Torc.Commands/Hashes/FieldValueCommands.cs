@@ -40,7 +40,8 @@ internal static class FieldValueCommands
         var list = FieldList.Of(context.Arguments);
         int before = fields.Count;
         context.Reply.ArrayHeader(list.Count);
-        for (int i = 0; i < list.Count; i++) // each value once: the reply has an end
+        // No reply size check is needed, because each value is deleted when read, so it is returned at most once.
+        for (int i = 0; i < list.Count; i++)
         {
             int place = AnswerValue(context, ref fields, context.Arguments[list.First + i]);
             if (place >= 0)

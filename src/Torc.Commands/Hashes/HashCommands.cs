@@ -33,7 +33,8 @@ internal static class HashCommands
             "Adds a floating-point number to a hash field and returns the result. A missing field counts as 0.",
             check: CheckFloat)
             with { ElementName = 2 },
-        Family.Change("hdel", -3, "2.0.0", "key field [field ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Hash), "RW delete",
+        Family.Change("hdel", -3, "2.0.0", "key field [field ...]",
+            static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Hash), "RW delete",
             "Removes fields from a hash. Removing the last field deletes the key.", grows: false)
             with { ElementName = 2 },
         Family.Read("hget", 3, "2.0.0", "key field", OnGet, "Reads one field of a hash.", isFast: true)
@@ -56,7 +57,8 @@ internal static class HashCommands
         Family.Read("hrandfield", -2, "6.2.0", "key [count [WITHVALUES]]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.Hash),
             "Picks hash fields at random. A positive count picks distinct fields, and a negative count allows repeats.",
             tips: CommandTips.Changing, check: CheckRandom),
-        Family.Read("hscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", static (in ReadContext context) => ElementScan.Answer(context, RowKind.Hash),
+        Family.Read("hscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+            static (in ReadContext context) => ElementScan.Answer(context, RowKind.Hash),
             "Reads a hash in batches, using a cursor.",
             tips: CommandTips.Changing,
             check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Hash)),
@@ -83,7 +85,8 @@ internal static class HashCommands
 
     private static void OnSet(ref WriteContext context)
     {
-        if (context.Arguments.Count == 4 && context.Request.Spec.Name == "hset" && context.IsLive && context.Row is { Kind: RowKind.Hash, Large: null } && !ElementReader.HasDeadlines(context.Row.Value))
+        if (context.Arguments.Count == 4 && context.Request.Spec.Name == "hset" && context.IsLive
+            && context.Row is { Kind: RowKind.Hash, Large: null } && !ElementReader.HasDeadlines(context.Row.Value))
         {
             SetOne(ref context, context.Row.Value);
             return;
@@ -102,7 +105,9 @@ internal static class HashCommands
             context.Reply.Integer(added);
     }
 
-    /// <summary>One field of a hash whose fields do not end: what lies around it is copied as it is.</summary>
+    /// <summary>
+    /// The fast path for setting one field of a hash without TTLs. It copies the other fields' bytes unchanged.
+    /// </summary>
     private static void SetOne(ref WriteContext context, ReadOnlySpan<byte> packed)
     {
         var fields = new ElementReader(RowKind.Hash, packed, wallMs: 0);
@@ -117,7 +122,7 @@ internal static class HashCommands
         context.Reply.Integer(isThere ? 0 : 1);
     }
 
-    /// <summary>Sets a field, and when it ends.</summary>
+    /// <summary>Sets a field's value and expiry time.</summary>
     internal static void Put(ref ElementTable fields, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long deadlineMs)
     {
         int place = fields.Find(name);
@@ -181,7 +186,7 @@ internal static class HashCommands
         context.Reply.Bulk(text.Written);
     }
 
-    /// <summary>A field that counts keeps its deadline.</summary>
+    /// <summary>Stores the result of an increment. The field keeps its TTL.</summary>
     private static void SetNumber(ref WriteContext context, ref ElementTable fields, int place, scoped ReadOnlySpan<byte> text)
     {
         if (place < 0)

@@ -13,7 +13,7 @@ namespace Torc.Commands.HotKeys;
 internal sealed class ClusterHotKeysPlan : CommandPlan
 {
     private readonly List<HotKey> _keys = [];
-    private readonly List<ushort> _asked = []; // by part
+    private readonly List<ushort> _asked = []; // the queried nodes, indexed by request number
     private readonly List<ushort> _missing = [];
     private HotKeyOrder _order;
     private int _count = 10;
@@ -36,7 +36,11 @@ internal sealed class ClusterHotKeysPlan : CommandPlan
             bool isAsked = view.Map!.Level >= ClusterLevel.HotKeys;
             (isAsked ? _asked : _missing).Add(other);
             if (isAsked)
-                TaskCommand.Issue(context, new TaskRequest(TaskPurpose.HotKeys, other, [0]) { Subject = (ulong)_count, MsLeft = node.Options.OperationTimeoutMs });
+                TaskCommand.Issue(context, new TaskRequest(TaskPurpose.HotKeys, other, [0])
+                {
+                    Subject = (ulong)_count,
+                    MsLeft = node.Options.OperationTimeoutMs
+                });
         }
         FinishIfAllAnswered(context);
     }

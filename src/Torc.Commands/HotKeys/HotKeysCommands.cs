@@ -47,7 +47,10 @@ internal static class HotKeysCommands
         new()
         {
             Name = "torc.hotkeys", Arity = -1, Kind = CommandKind.Plan, MakePlan = static () => new ClusterHotKeysPlan(), Flags = Flags | CommandFlags.NoMulti,
-            Tips = CommandTips.Changing, Categories = CategoryNames.Administration, Group = "server", Syntax = "[COUNT count] [BY <REQUESTS | BYTES | CPU>] [LOCAL]",
+            Tips = CommandTips.Changing,
+            Categories = CategoryNames.Administration,
+            Group = "server",
+            Syntax = "[COUNT count] [BY <REQUESTS | BYTES | CPU>] [LOCAL]",
             Complexity = "O(N) for N nodes",
             Summary = "Lists the busiest keys of the cluster, or of this node, with their reads and writes per second. "
                 + "It also names any nodes that did not respond.",
@@ -104,7 +107,9 @@ internal static class HotKeysCommands
     private static void OnGet(in SessionContext context)
     {
         NodeHotKeys hot = context.Session.Node.HotKeys;
-        TrackingReport report = hot.Tracking is { } trial ? TrackingReport.Of(trial, trial.End ?? TrackingMark.Of(context.Now, context.Host), hot.Places) : TrackingReport.OfLastSeconds(hot, context.Now);
+        TrackingReport report = hot.Tracking is { } trial
+            ? TrackingReport.Of(trial, trial.End ?? TrackingMark.Of(context.Now, context.Host), hot.Places)
+            : TrackingReport.OfLastSeconds(hot, context.Now);
         report.Write(context.Reply, context.Request.Protocol, context.Session.Login);
     }
 }

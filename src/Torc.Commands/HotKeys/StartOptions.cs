@@ -14,7 +14,7 @@ internal static class StartOptions
     private const int FirstMetricAt = 4;
     private const string SyntaxError = "ERR syntax error";
 
-    /// <summary>Returns the error, or null.</summary>
+    /// <summary>Parses the arguments. Returns an error message, or null on success.</summary>
     public static string? Read(CommandBuffer arguments, out TrackingRequest wish)
     {
         wish = new TrackingRequest { HasCpu = false, HasBytes = false };
@@ -24,7 +24,7 @@ internal static class StartOptions
         return error;
     }
 
-    /// <summary>An integer from 1 to a limit.</summary>
+    /// <summary>Parses an integer from 1 to <paramref name="max"/>.</summary>
     public static bool TryCount(ReadOnlySpan<byte> text, int max, out int count)
     {
         bool isValid = ArgumentText.TryInteger(text, out long number) && number >= 1 && number <= max;

@@ -10,30 +10,37 @@ namespace Torc.Commands.HotKeys;
 /// The reply of HOTKEYS GET: an array that holds one map. Its figures are totals over the measured period, extrapolated
 /// if requests were sampled.
 /// </summary>
-/// <param name="Wish">What was asked for.</param>
-/// <param name="IsActive">The figures still grow.</param>
-/// <param name="Start">Of its time.</param>
-/// <param name="End">The same.</param>
-/// <param name="Keys">Of the slots that were asked for.</param>
-/// <param name="Selected">All keys of these slots together.</param>
-/// <param name="All">The same of all slots.</param>
-internal sealed record TrackingReport(TrackingRequest Wish, bool IsActive, TrackingMark Start, TrackingMark End, IReadOnlyList<HotKey> Keys, KeyLoad Selected, KeyLoad All)
+/// <param name="Wish">The options of HOTKEYS START.</param>
+/// <param name="IsActive">Whether tracking is still running.</param>
+/// <param name="Start">The start of the measured period.</param>
+/// <param name="End">The end of the measured period.</param>
+/// <param name="Keys">The hot keys in the selected slots.</param>
+/// <param name="Selected">The total load of the selected slots.</param>
+/// <param name="All">The total load of all slots.</param>
+internal sealed record TrackingReport(
+    TrackingRequest Wish, bool IsActive, TrackingMark Start, TrackingMark End, IReadOnlyList<HotKey> Keys,
+    KeyLoad Selected, KeyLoad All)
 {
     private const double MsPerSecond = 1_000;
 
-    /// <summary>It is known what the whole process took.</summary>
+    /// <summary>Whether the CPU time of the whole process was measured.</summary>
     private bool HasProcessTimes { get; init; }
 
     public static TrackingReport Of(HotKeyTracking trial, TrackingMark end, DatabaseMapping places)
     {
         KeyLoad selected = TotalOf(trial.Selected);
-        return new TrackingReport(trial.Request, trial.End is null, trial.Start, end, [.. trial.Selected.SelectMany(sketch => sketch.Keys(places, 1))], selected, selected + TotalOf(trial.Others))
+        return new TrackingReport(
+            trial.Request, trial.End is null, trial.Start, end,
+            [.. trial.Selected.SelectMany(sketch => sketch.Keys(places, 1))],
+            selected, selected + TotalOf(trial.Others))
         {
             HasProcessTimes = trial.Request.HasCpu,
         };
     }
 
-    /// <summary>Of the sketches that are always there.</summary>
+    /// <summary>
+    /// Builds a report of the last few seconds from the always-on sampling, which needs no HOTKEYS START.
+    /// </summary>
     public static TrackingReport OfLastSeconds(NodeHotKeys hot, Instant now)
     {
         double seconds = hot.Seconds;
@@ -41,10 +48,12 @@ internal sealed record TrackingReport(TrackingRequest Wish, bool IsActive, Track
         var start = new Instant(now.MonotonicMicros - (ms * Instant.MicrosPerMs), now.WallMs - ms);
         HotKey[] keys = [.. hot.All.Select(key => key with { Reads = key.Reads * seconds, Writes = key.Writes * seconds })];
         KeyLoad total = hot.Total * seconds;
-        return new TrackingReport(new TrackingRequest { SampleRatio = hot.SampleRatio }, IsActive: false, new TrackingMark(start, 0, 0), new TrackingMark(now, 0, 0), keys, total, total);
+        return new TrackingReport(
+            new TrackingRequest { SampleRatio = hot.SampleRatio }, IsActive: false,
+            new TrackingMark(start, 0, 0), new TrackingMark(now, 0, 0), keys, total, total);
     }
 
-    /// <summary>Keys that the user may not read are left out.</summary>
+    /// <summary>Writes the reply, omitting keys that the user may not read.</summary>
     public void Write(ByteWriter reply, RespProtocol protocol, Login login)
     {
         (string Name, double Value)[] figures = [.. Figures()];
@@ -90,11 +99,13 @@ internal sealed record TrackingReport(TrackingRequest Wish, bool IsActive, Track
         return all.Where(static figure => figure.IsTold).Select(static figure => (figure.Name, figure.Value));
     }
 
-    /// <summary>Ranges, each as its first and its last slot, or as its only one.</summary>
+    /// <summary>Writes the selected slots as ranges, each as [first, last] or as a single slot.</summary>
     private void WriteSlots(ByteWriter reply)
     {
         (int First, int Last)[] ranges = Wish.Slots.Length == 0 ? [(0, Slots.Count - 1)]
-            : [.. Wish.Slots.Index().GroupBy(static slot => slot.Item - slot.Index, static slot => (int)slot.Item).Select(static run => (run.First(), run.Last()))];
+            : [.. Wish.Slots.Index()
+                .GroupBy(static slot => slot.Item - slot.Index, static slot => (int)slot.Item)
+                .Select(static run => (run.First(), run.Last()))];
         reply.Bulk("selected-slots");
         reply.ArrayHeader(ranges.Length);
         foreach ((int first, int last) in ranges)

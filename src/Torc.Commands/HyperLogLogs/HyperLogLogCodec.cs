@@ -21,20 +21,24 @@ internal static class HyperLogLogCodec
 
     public static ReadOnlySpan<byte> DamagedError => "INVALIDOBJ Corrupted HLL object detected"u8;
 
-    /// <summary>What can be told without reading the registers.</summary>
+    /// <summary>
+    /// Checks that a value has the header and length of a HyperLogLog, without decoding the registers.
+    /// </summary>
     public static bool IsOne(ReadOnlySpan<byte> value) =>
         value.Length >= HeaderBytes && value.StartsWith("HYLL"u8) && (IsDense(value) ? value.Length == DenseBytes : IsSparse(value));
 
     public static bool IsDense(ReadOnlySpan<byte> value) => value[EncodingAt] == 0;
 
-    /// <summary>The estimate that Redis left in a value.</summary>
+    /// <summary>Reads the cardinality that Redis cached in the header. Returns false if the cache is invalid.</summary>
     public static bool TryEstimate(ReadOnlySpan<byte> value, out long estimate)
     {
         estimate = System.Buffers.Binary.BinaryPrimitives.ReadInt64LittleEndian(value[EstimateAt..]);
         return estimate >= 0;
     }
 
-    /// <summary>Raises registers to those of a value; false when it is damaged.</summary>
+    /// <summary>
+    /// Merges a value into the registers by taking the maximum of each. Returns false if the value is corrupt.
+    /// </summary>
     public static bool TryMerge(ReadOnlySpan<byte> value, Span<byte> registers)
     {
         ReadOnlySpan<byte> packed = value[HeaderBytes..];

@@ -29,12 +29,16 @@ internal static class HyperLogLogCommands
             KindFor = static arguments => arguments.Count == 2 ? CommandKind.Read : CommandKind.Plan,
             OnRead = OnCount,
         },
-        Family.Plan("pfmerge", -2, "2.8.9", "destkey [sourcekey [sourcekey ...]]", static () => new Plan(isMerge: true), KeyPositions.All, ["RW access insert", "RO access"],
+        Family.Plan("pfmerge", -2, "2.8.9", "destkey [sourcekey [sourcekey ...]]",
+            static () => new Plan(isMerge: true), KeyPositions.All,
+            ["RW access insert", "RO access"],
             "Adds the contents of the source HyperLogLogs to the destination.",
             isWrite: true) with { EventsOfPlan = static _ => [new("pfadd", KeyAt: 1)], IsTransaction = static _ => true },
     ];
 
-    /// <summary>False, with the error written: it is no HyperLogLog, or a damaged one.</summary>
+    /// <summary>
+    /// Merges a value into the registers. Writes an error and returns false if it is not a valid HyperLogLog.
+    /// </summary>
     public static bool TryMerge(ReadOnlySpan<byte> value, Span<byte> registers, ByteWriter reply)
     {
         bool isOne = HyperLogLogCodec.IsOne(value);
@@ -79,7 +83,9 @@ internal static class HyperLogLogCommands
             context.Reply.Integer(Registers.Estimate(registers));
     }
 
-    /// <param name="isMerge">The first key gets the result; else it is counted.</param>
+    /// <param name="isMerge">
+    /// True for PFMERGE, which stores the union in the first key. False for PFCOUNT, which counts it.
+    /// </param>
     private sealed class Plan(bool isMerge) : CollectionsPlan
     {
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.AddRange(Enumerable.Range(1, arguments.Count - 1));

@@ -6,22 +6,27 @@ namespace Torc.Commands.HyperLogLogs;
 /// The registers of a HyperLogLog, one byte each. An element's hash selects a register, which records the longest run
 /// of zero bits that it has seen. The cardinality is estimated from all registers.
 /// </summary>
-/// <remarks>MurmurHash64A (Austin Appleby) with the seed that Redis uses. The estimate is that of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284).</remarks>
+/// <remarks>
+/// The hash is Austin Appleby's MurmurHash64A with Redis's seed. The estimator is from Otmar Ertl, "New cardinality
+/// estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284).
+/// </remarks>
 internal static class Registers
 {
     public const int Count = 1 << IndexBits;
 
     private const int IndexBits = 14;
 
-    /// <summary>No run is longer, with the 1 behind it.</summary>
+    /// <summary>
+    /// The largest register value: the longest possible run of zero bits, plus the terminating 1 bit.
+    /// </summary>
     private const int RunMax = 64 - IndexBits + 1;
 
     private const ulong Seed = 0xADC83B19;
 
-    /// <summary>1 / (2 ln 2): what the estimate tends to be off by with many registers.</summary>
+    /// <summary>The bias correction constant alpha for a large number of registers, 1 / (2 ln 2).</summary>
     private const double Bias = 0.721347520444481703680;
 
-    /// <summary>Counts an element; false when it changes nothing.</summary>
+    /// <summary>Adds an element. Returns false if no register changed.</summary>
     public static bool Add(Span<byte> registers, ReadOnlySpan<byte> element)
     {
         ulong hash = MurmurHash.Hash64(element, Seed);
@@ -33,7 +38,7 @@ internal static class Registers
         return true;
     }
 
-    /// <summary>How many different elements were counted, about.</summary>
+    /// <summary>Estimates the number of distinct elements.</summary>
     public static long Estimate(ReadOnlySpan<byte> registers)
     {
         Span<int> counts = stackalloc int[byte.MaxValue + 1];
@@ -47,7 +52,7 @@ internal static class Registers
         return (long)Math.Round(Bias * Count * Count / sum, MidpointRounding.AwayFromZero);
     }
 
-    /// <summary>What registers without any element add.</summary>
+    /// <summary>Ertl's sigma function, which corrects for registers that are still zero.</summary>
     private static double Sigma(double part)
     {
         if (part == 1)
@@ -64,7 +69,7 @@ internal static class Registers
         return sum;
     }
 
-    /// <summary>What registers add that can count no further.</summary>
+    /// <summary>Ertl's tau function, which corrects for saturated registers.</summary>
     private static double Tau(double part)
     {
         if (part is 0 or 1)

@@ -11,7 +11,7 @@ internal static class SelfTestCommand
 {
     private const int ElementsMax = 10_000;
 
-    /// <summary>Six times the error that is to be expected.</summary>
+    /// <summary>Six times the standard error, which is 1.04 / sqrt(16,384 registers).</summary>
     private const double ErrorMax = 6 * 1.04 / 128;
 
     public static IEnumerable<CommandSpec> Specs =>

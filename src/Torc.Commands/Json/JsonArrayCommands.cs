@@ -23,10 +23,11 @@ internal static class JsonArrayCommands
         JsonCall.Change("json.arrpop", -2, "1.0.0", "key [path [index]]", OnPop,
             "Pops an element from each array at a path: the last element, or the one nearest to the given index.",
             grows: false),
-        JsonCall.Change("json.arrtrim", 5, "1.0.0", "key path start stop", OnTrim, "Keeps only the elements from start to stop of each array at a path.", grows: false),
+        JsonCall.Change("json.arrtrim", 5, "1.0.0", "key path start stop", OnTrim,
+            "Keeps only the elements from start to stop of each array at a path.", grows: false),
     ];
 
-    /// <summary>The element that is nearest to an index; 0 when there is none.</summary>
+    /// <summary>Resolves a possibly negative index and clamps it to the array. Returns 0 for an empty array.</summary>
     private static int Nearest(long index, int count) => (int)Math.Clamp(index < 0 ? index + count : index, 0, Math.Max(count - 1, 0));
 
     private static void OnLength(JsonCall call)
@@ -74,7 +75,9 @@ internal static class JsonArrayCommands
     {
         DocumentPath path = call.PathAt(2);
         long index = call.IntegerAt(3);
-        Insert(call, path, path.Text, firstValue: 4, count => index >= -count && index <= count ? (int)(index < 0 ? index + count : index) : throw new JsonRefusalException("ERR index out of bounds"));
+        Insert(call, path, path.Text, firstValue: 4, count => index >= -count && index <= count
+            ? (int)(index < 0 ? index + count : index)
+            : throw new JsonRefusalException("ERR index out of bounds"));
     }
 
     private static void Insert(JsonCall call, DocumentPath path, string nameOfPath, int firstValue, Func<int, int> placeAmong)

@@ -9,10 +9,12 @@ namespace Torc.Commands.Json;
 
 /// <summary>
 /// One JSON command applied to its key's document. If a handler throws a <see cref="JsonRefusalException"/>, the
-/// document is unchanged and the error is the whole reply.
+/// document is unchanged and the error is the whole reply. Values are identified by their index in the parsed tree. A
+/// legacy path is a RedisJSON 1.0 path, which does not start with <c>$</c>.
 /// </summary>
 internal sealed class JsonCall : IDisposable
 {
+    /// <summary>The cost of parsing one character of a path, charged to the command's work limit.</summary>
     private const int StepsOfPathCharacter = 16;
 
     private static readonly CollectionFamily Family = new("json", "json", "the size of the document");
@@ -38,15 +40,17 @@ internal sealed class JsonCall : IDisposable
 
     public JsonLimits Limits { get; } = new();
 
-    /// <summary>With the changes so far. Empty: there is no such key.</summary>
+    /// <summary>The document's text, including any changes so far. Empty if the key does not exist.</summary>
     public ReadOnlySpan<byte> Document => _document.Written;
 
     public bool Exists => _document.Length > 0;
 
-    /// <summary>Valid until the next change.</summary>
-    public JsonTree Tree => _tree ??= Exists ? new JsonTree(Document, Limits) : throw new JsonRefusalException("ERR could not perform this operation on a key that doesn't exist");
+    /// <summary>The parsed document, valid until the next change. Throws if the key does not exist.</summary>
+    public JsonTree Tree => _tree ??= Exists
+        ? new JsonTree(Document, Limits)
+        : throw new JsonRefusalException("ERR could not perform this operation on a key that doesn't exist");
 
-    /// <summary>The change is only tried: it is refused as ever, but not stored.</summary>
+    /// <summary>Whether this is a dry run, which reports errors as usual but does not store the change.</summary>
     public bool IsTrial { get; set; }
 
     public static CommandSpec Read(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary) =>
@@ -55,12 +59,15 @@ internal sealed class JsonCall : IDisposable
     public static CommandSpec Change(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary, bool grows = true) =>
         Family.Change(name, arity, since, syntax, (ref context) => OnWrite(ref context, handler), "RW access update", summary, isFast: false, grows);
 
-    public static CommandSpec Plan(string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, bool isWrite, ArgumentCheck check, string summary) =>
+    public static CommandSpec Plan(
+        string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, bool isWrite,
+        ArgumentCheck check, string summary) =>
         Family.Plan(name, arity, since, syntax, plan, keys, [isWrite ? "RW access update" : "RO access"], summary, isWrite, check: check);
 
-    public static JsonRefusalException WrongType(string expected, ReadOnlySpan<byte> found) => new($"WRONGTYPE wrong type of path value - expected {expected} but found {JsonText.NameOfType(found)}");
+    public static JsonRefusalException WrongType(string expected, ReadOnlySpan<byte> found) =>
+        new($"WRONGTYPE wrong type of path value - expected {expected} but found {JsonText.NameOfType(found)}");
 
-    /// <summary>The root when the arguments end before.</summary>
+    /// <summary>Parses the path in an argument. Defaults to the root if the argument is absent.</summary>
     public DocumentPath PathAt(int place)
     {
         DocumentPath path = place < Arguments.Count ? DocumentPath.Parse(Arguments[place]) : DocumentPath.LegacyRoot;
@@ -68,10 +75,10 @@ internal sealed class JsonCall : IDisposable
         return path;
     }
 
-    /// <summary>The value, unless it has another type.</summary>
+    /// <summary>Returns the value if it has the expected type, and throws WRONGTYPE otherwise.</summary>
     public int OfType(int value, JsonType type, string name) => Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.Text(value));
 
-    /// <summary>The path of a command that takes no more arguments.</summary>
+    /// <summary>Parses an optional path, which must be the last argument.</summary>
     public DocumentPath LastPathAt(int place)
     {
         TakesUpTo(place);
@@ -85,9 +92,11 @@ internal sealed class JsonCall : IDisposable
     }
 
     public long IntegerAt(int place, long otherwise = 0) =>
-        place >= Arguments.Count ? otherwise : ArgumentText.TryInteger(Arguments[place], out long number) ? number : throw new JsonRefusalException(CommandErrors.NotInteger.Text());
+        place >= Arguments.Count ? otherwise
+            : ArgumentText.TryInteger(Arguments[place], out long number) ? number
+            : throw new JsonRefusalException(CommandErrors.NotInteger.Text());
 
-    /// <summary>The compact text of the arguments from one place up to another, with commas between them.</summary>
+    /// <summary>Converts a range of arguments to compact JSON, separated by commas.</summary>
     public byte[] ValuesAt(int first, int last, out int depth)
     {
         using var values = new ByteWriter();
@@ -102,7 +111,7 @@ internal sealed class JsonCall : IDisposable
         return values.Written.ToArray();
     }
 
-    /// <summary>An array with an answer for each value; null for those that are not of a type.</summary>
+    /// <summary>Replies with an array that has one result per value, with null for values of another type.</summary>
     public void AnswerEach(List<int> values, JsonType? type, Action<int> answer)
     {
         Reply.ArrayHeader(values.Count);
@@ -116,13 +125,18 @@ internal sealed class JsonCall : IDisposable
         }
     }
 
-    /// <summary>Changes the values of a type that a path finds. A JSONPath has an answer for each value, a legacy path that of the last one.</summary>
-    /// <param name="path">Of the command.</param>
-    /// <param name="type">That the command works on.</param>
-    /// <param name="missing">The error of a legacy path that finds none.</param>
-    /// <param name="answer">Replies for a value as it was, and tells whether it changes.</param>
-    /// <param name="change">Of those that do.</param>
-    /// <param name="addedDepth">Of what the change brings.</param>
+    /// <summary>
+    /// Updates all values of a type that match a path. For a JSONPath, the reply has a result for each match. For a
+    /// legacy path, it has only the last result.
+    /// </summary>
+    /// <param name="path">The command's path argument.</param>
+    /// <param name="type">The JSON type that the command applies to.</param>
+    /// <param name="missing">Creates the error for a legacy path that matches no value of that type.</param>
+    /// <param name="answer">
+    /// Writes the result for a value before it is updated, and returns whether to update it.
+    /// </param>
+    /// <param name="change">Writes the replacement for each updated value.</param>
+    /// <param name="addedDepth">The nesting depth of any inserted JSON.</param>
     public void ChangeEach(DocumentPath path, JsonType type, Func<JsonRefusalException> missing, Func<int, bool> answer, ValueChange change, int addedDepth = 0)
     {
         List<int> values = path.Find(Tree), changing = [];
@@ -154,7 +168,7 @@ internal sealed class JsonCall : IDisposable
         return changed;
     }
 
-    /// <summary>The key holds this compact text from now on; none deletes it.</summary>
+    /// <summary>Replaces the document with compact JSON text. Empty text deletes the key.</summary>
     public void Replace(ReadOnlySpan<byte> document)
     {
         _tree?.Dispose();
@@ -186,7 +200,10 @@ internal sealed class JsonCall : IDisposable
             context.Delete();
     }
 
-    /// <summary>A document lies in one record, beside its key and the changes that its row names.</summary>
+    /// <summary>
+    /// The maximum document size. A document must fit in one log record, along with its key and the request IDs that
+    /// its row remembers.
+    /// </summary>
     private static int BytesMaxOf(in WriteContext context) => Math.Min(JsonLimits.DocumentBytesMax, context.ValueBytesMax / 2);
 
     private static JsonCall? Open(Request request, in RowView row, bool isLive, ByteWriter reply)

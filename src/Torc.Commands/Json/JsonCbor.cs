@@ -92,7 +92,10 @@ internal static class JsonCbor
     private static ReadOnlySpan<byte> Take(scoped ref ByteReader from, ulong length) =>
         from.Take((int)Math.Min(length, int.MaxValue));
 
-    /// <summary>A name that is not a string yields invalid JSON, which the caller refuses when it parses it.</summary>
+    /// <summary>
+    /// Converts an array or a map. A map key that is not a string yields invalid JSON, which the caller rejects when it
+    /// parses the text.
+    /// </summary>
     private static bool TryReadChildren(ref ByteReader from, ByteWriter text, bool isMap, ulong count, int depth)
     {
         text.Write(isMap ? "{"u8 : "["u8);
@@ -154,7 +157,7 @@ internal static class JsonCbor
         return Math.ScaleB(Math.Round(Math.ScaleB(number, shift)), -shift);
     }
 
-    /// <summary>Writes a 16-bit fraction with the fewest digits that round to it.</summary>
+    /// <summary>Writes a 16-bit float with the fewest digits that round to it.</summary>
     private static bool TryWriteNarrow(double number, Func<double, double> narrow, ByteWriter text)
     {
         for (int digits = 1; digits <= NarrowDigitsMax && !double.IsInteger(number); digits++)

@@ -7,17 +7,19 @@ namespace Torc.Commands.Json;
 /// <summary>The reply format that the FORMAT option selects in RESP3.</summary>
 internal enum JsonFormat
 {
-    /// <summary>One text for all; STRINGS: one for each value.</summary>
+    /// <summary>JSON text: a single string (STRING), or one string per value (STRINGS).</summary>
     String,
 
     /// <summary>Numbers, booleans and null in RESP's types, and the rest as text.</summary>
     Expand1,
 
-    /// <summary>All in RESP's types.</summary>
+    /// <summary>All values as native RESP types.</summary>
     Expand,
 }
 
-/// <summary>How values are answered: as text with the client's INDENT, NEWLINE and SPACE, or in the types of RESP.</summary>
+/// <summary>
+/// Formats JSON values for a reply: as text with the client's INDENT, NEWLINE and SPACE, or as RESP types.
+/// </summary>
 internal sealed class JsonLayout(JsonCall call)
 {
     private readonly int _replyStart = call.Reply.Length;
@@ -34,17 +36,20 @@ internal sealed class JsonLayout(JsonCall call)
 
     private JsonTree Tree => call.Tree;
 
-    /// <summary>Takes the word behind FORMAT.</summary>
-    /// <param name="word">The client's.</param>
-    /// <param name="ofText">What the command calls its usual format.</param>
+    /// <summary>Parses the argument of the FORMAT option.</summary>
+    /// <param name="word">The format name that the client sent.</param>
+    /// <param name="ofText">This command's name for the default text format: STRING or STRINGS.</param>
     public void Choose(ReadOnlySpan<byte> word, ReadOnlySpan<byte> ofText)
     {
         if (call.Protocol != RespProtocol.Resp3)
             throw new JsonRefusalException("ERR FORMAT argument is not supported on RESP2");
-        Format = word.Is(ofText) ? JsonFormat.String : word.Is("EXPAND1"u8) ? JsonFormat.Expand1 : word.Is("EXPAND"u8) ? JsonFormat.Expand : throw new JsonRefusalException("ERR wrong reply format");
+        Format = word.Is(ofText) ? JsonFormat.String
+            : word.Is("EXPAND1"u8) ? JsonFormat.Expand1
+            : word.Is("EXPAND"u8) ? JsonFormat.Expand
+            : throw new JsonRefusalException("ERR wrong reply format");
     }
 
-    /// <summary>Appends the text of a value that stands at a depth.</summary>
+    /// <summary>Appends a value's text, indented for the given nesting depth.</summary>
     public void Write(int value, int depth, ByteWriter to)
     {
         ReadOnlySpan<byte> text = Tree.Text(value);
@@ -63,7 +68,7 @@ internal sealed class JsonLayout(JsonCall call)
         End(text[^1], depth, to);
     }
 
-    /// <summary>The same of several values, as an array.</summary>
+    /// <summary>Appends several values as a JSON array.</summary>
     public void Write(List<int> values, int depth, ByteWriter to)
     {
         to.WriteByte((byte)'[');
@@ -78,7 +83,7 @@ internal sealed class JsonLayout(JsonCall call)
             End((byte)']', depth, to);
     }
 
-    /// <summary>What stands in front of an element, or of the value of a member.</summary>
+    /// <summary>Writes the comma, line break, indentation and member name that precede a value.</summary>
     public void Begin(bool isFirst, ReadOnlySpan<byte> label, int depth, ByteWriter to)
     {
         to.Write(isFirst ? default : ","u8);
@@ -109,8 +114,11 @@ internal sealed class JsonLayout(JsonCall call)
         JsonLimits.CheckReply(call.Reply.Length - _replyStart);
     }
 
-    /// <param name="value">To be answered in RESP's types.</param>
-    /// <param name="isMarked">As JSON.RESP has it: arrays and objects are arrays that begin with their bracket, and booleans are words.</param>
+    /// <param name="value">The value to write as RESP types.</param>
+    /// <param name="isMarked">
+    /// Whether to use the format of JSON.RESP, in which arrays and objects are arrays that start with their opening
+    /// bracket, and booleans are simple strings.
+    /// </param>
     public void Expand(int value, bool isMarked)
     {
         (ByteWriter reply, JsonType type) = (call.Reply, Tree.TypeOf(value));

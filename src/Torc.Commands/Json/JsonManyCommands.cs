@@ -10,7 +10,10 @@ namespace Torc.Commands.Json;
 /// <summary>JSON.MGET and JSON.MSET: one request for each key.</summary>
 internal static class JsonManyCommands
 {
-    /// <summary><c>torc.jsonset key TRY|SET path value [path value ...]</c>: what JSON.MSET does to one key.</summary>
+    /// <summary>
+    /// The internal command that applies JSON.MSET to one key: <c>torc.jsonset key TRY|SET path value [path value
+    /// ...]</c>. TRY is a dry run.
+    /// </summary>
     public const string SetOne = "torc.jsonset";
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -23,7 +26,11 @@ internal static class JsonManyCommands
             "json.mset", -4, "2.6.0", "key path value [key path value ...]", static () => new Sets(), new KeyPositions(1, -1, 3), isWrite: true, CheckTriples,
             "Writes values to several documents in one transaction. At a local consistency level, another client's "
                 + "write may be interleaved.") with { IsTransaction = static _ => true },
-        JsonCall.Change(SetOne, -5, "2.6.0", "", OnSetOne, "Sets values in one document.") with { Event = "json.mset", Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory },
+        JsonCall.Change(SetOne, -5, "2.6.0", "", OnSetOne, "Sets values in one document.") with
+        {
+            Event = "json.mset",
+            Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory
+        },
     ];
 
     private static bool CheckPath(Request request, ByteWriter reply)
@@ -53,7 +60,7 @@ internal static class JsonManyCommands
         for (int place = 3; place < call.Arguments.Count; place += 2)
         {
             if (place > 3)
-                call.Limits.Spend(call.Document.Length / 4); // it is gone through once more
+                call.Limits.Spend(call.Document.Length / 4); // each additional path parses the document again
             JsonWriteCommands.Set(call, place);
         }
         call.Reply.Ok();
@@ -68,14 +75,17 @@ internal static class JsonManyCommands
             ReadOnlySpan<byte> path = context.Arguments[context.Arguments.Count - 1];
             Request request = context.NewRequest("json.get");
             request.Arguments.Add(context.Arguments[part + 1]);
-            request.Arguments.Add(char.IsAsciiLetter((char)path[0]) ? [(byte)'.', .. path] : path); // a member may be named as an option is
+            // Add a leading dot, so that JSON.GET does not mistake a member name such as INDENT for an option.
+            request.Arguments.Add(char.IsAsciiLetter((char)path[0]) ? [(byte)'.', .. path] : path);
             context.Issue(request);
         }
 
         protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => base.IsExpectedError(reply) || reply.StartsWith("-ERR Path '"u8);
     }
 
-    /// <summary>Tries each key, and sets them when none refuses.</summary>
+    /// <summary>
+    /// Runs JSON.MSET. With several keys, it does a dry run first, and writes only if no key reports an error.
+    /// </summary>
     private sealed class Sets : PartsPlan
     {
         private List<int[]> _triplesByKey = [];
@@ -106,7 +116,8 @@ internal static class JsonManyCommands
 
         protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _isTrying;
 
-        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) => _refusal ??= ReplyReader.IsError(reply) ? reply.ToArray() : null;
+        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+            _refusal ??= ReplyReader.IsError(reply) ? reply.ToArray() : null;
 
         protected override void OnAllDone(PlanContext context)
         {

@@ -12,7 +12,8 @@ internal static class JsonReadCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        JsonCall.Read("json.get", -2, "1.0.0", "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]", OnGet, "Returns the values at one or more paths as JSON text."),
+        JsonCall.Read("json.get", -2, "1.0.0", "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]",
+            OnGet, "Returns the values at one or more paths as JSON text."),
         JsonCall.Read("json.type", -2, "1.0.0", "key [path]", OnType, "Returns the type of each value at a path."),
         JsonCall.Read("json.strlen", -2, "1.0.0", "key [path]", OnStringLength,
             "Reports the length, in bytes, of each string at a path."),
@@ -97,7 +98,7 @@ internal static class JsonReadCommands
         byte[] ValueAt(int place) => place < arguments.Count ? arguments[place].ToArray() : throw new JsonRefusalException(CommandErrors.Syntax.Text());
     }
 
-    /// <summary>An object with a member for each path.</summary>
+    /// <summary>Writes a JSON object that maps each path to its result.</summary>
     private static void WriteByPaths(JsonCall call, JsonLayout layout, List<DocumentPath> paths, bool isLegacy, ByteWriter text)
     {
         text.WriteByte((byte)'{');

@@ -7,8 +7,9 @@ namespace Torc.Commands.Json;
 internal delegate void ValueChange(JsonRewrite rewrite, int value);
 
 /// <summary>
-/// Writes a document anew in which some values are changed; the rest is copied. A value is changed once, however often it was chosen.
-/// One that lies inside another is changed if the change of the outer one keeps it.
+/// Rewrites a JSON document, replacing selected values and copying the rest. Values are identified by their index in
+/// the parsed tree. A value is changed once even if it was selected several times. A selected value inside another is
+/// changed only if the outer change keeps it.
 /// </summary>
 internal sealed class JsonRewrite
 {
@@ -20,15 +21,17 @@ internal sealed class JsonRewrite
 
     public ByteWriter To { get; }
 
-    /// <summary>Values that were changed or removed.</summary>
+    /// <summary>The number of values that were changed or removed.</summary>
     private int Changed { get; set; }
 
-    /// <summary>Returns how many values were changed.</summary>
+    /// <summary>Rewrites the document, and returns the number of changed values.</summary>
     /// <param name="tree">The document.</param>
-    /// <param name="chosen">In any order.</param>
-    /// <param name="change">Null removes them; the root is not among them then.</param>
-    /// <param name="addedDepth">How deep the values are nested that the change brings.</param>
-    /// <param name="to">Empty.</param>
+    /// <param name="chosen">The selected values, in any order.</param>
+    /// <param name="change">
+    /// Writes each replacement. If null, the selected values are removed, and must not include the root.
+    /// </param>
+    /// <param name="addedDepth">The nesting depth of any inserted JSON.</param>
+    /// <param name="to">An empty buffer that receives the new document.</param>
     public static int Run(JsonTree tree, IEnumerable<int> chosen, ValueChange? change, int addedDepth, ByteWriter to)
     {
         var rewrite = new JsonRewrite(tree, [.. chosen], change, to);
@@ -43,7 +46,7 @@ internal sealed class JsonRewrite
         return rewrite.Changed;
     }
 
-    /// <summary>A member or an element stays, with the changes inside it.</summary>
+    /// <summary>Copies an object member or array element, applying any changes to it or its descendants.</summary>
     public void Keep(int child)
     {
         if (_change is null && IsChosen(child))
@@ -55,14 +58,14 @@ internal sealed class JsonRewrite
         Value(child);
     }
 
-    /// <summary>Begins a member or an element.</summary>
+    /// <summary>Appends the start of a member or element, preceded by a comma if needed.</summary>
     public void Add(ReadOnlySpan<byte> text)
     {
         JsonText.Separate(To);
         To.Write(text);
     }
 
-    /// <summary>An array or an object up to its closing bracket.</summary>
+    /// <summary>Copies an array or object without its closing bracket, so that the caller can append to it.</summary>
     public void KeepOpen(int value)
     {
         if (!HasChosenInside(value))
@@ -75,10 +78,13 @@ internal sealed class JsonRewrite
             Keep(child);
     }
 
-    /// <summary>RFC 7396: members of a patch that is an object are merged, and null removes one. Any other patch replaces.</summary>
-    /// <param name="value">Of the document; <see cref="JsonTree.None"/>: there is none yet.</param>
-    /// <param name="patches">Has the patch.</param>
-    /// <param name="patch">The value there.</param>
+    /// <summary>
+    /// Applies a JSON merge patch (RFC 7396). An object patch is merged member by member, and a null member deletes.
+    /// Any other patch replaces the value.
+    /// </summary>
+    /// <param name="value">The target value, or <see cref="JsonTree.None"/> if it does not exist yet.</param>
+    /// <param name="patches">The parsed patch document.</param>
+    /// <param name="patch">The value in the patch document to apply.</param>
     public void Merge(int value, JsonTree patches, int patch)
     {
         if (patches.TypeOf(patch) != JsonType.Object)

@@ -19,7 +19,8 @@ internal static class JsonWriteCommands
             "Removes the values at a path. Removing the root, or the last value in it, deletes the key.", grows: false),
         JsonCall.Change("json.forget", -2, "1.0.0", "key [path]", OnDelete, "Same as JSON.DEL.", grows: false)
             with { Event = "json.del" },
-        JsonCall.Change("json.clear", -2, "2.0.0", "key [path]", OnClear, "Empties the arrays and objects at a path, and sets the numbers there to 0.", grows: false),
+        JsonCall.Change("json.clear", -2, "2.0.0", "key [path]", OnClear,
+            "Empties the arrays and objects at a path, and sets the numbers there to 0.", grows: false),
         JsonCall.Change("json.toggle", 3, "2.0.0", "key path", OnToggle, "Inverts each boolean at a path."),
         JsonCall.Change("json.strappend", -3, "1.0.0", "key [path] value", OnAppend, "Appends a JSON string to each string at a path."),
         Arithmetic("json.numincrby", static (number, other) => number.Plus(other),
@@ -29,7 +30,9 @@ internal static class JsonWriteCommands
         Arithmetic("json.numpowby", static (number, other) => number.ToThePowerOf(other), "Raises each number at a path to a power."),
     ];
 
-    /// <summary>Sets the path at a place among the arguments to the value behind it. False: nothing was set.</summary>
+    /// <summary>
+    /// Sets the path in the given argument to the value in the next argument. Returns false if nothing was set.
+    /// </summary>
     public static bool Set(JsonCall call, int place, bool ifMissing = false, bool ifPresent = false)
     {
         DocumentPath path = call.PathAt(place);
@@ -51,7 +54,10 @@ internal static class JsonWriteCommands
         return true;
     }
 
-    /// <summary>Only the last step of a path may be missing, and only where the path names one place.</summary>
+    /// <summary>
+    /// Adds a new object member. Only the path's last step may be missing, and the path must identify a single
+    /// location.
+    /// </summary>
     private static bool AddMember(JsonCall call, DocumentPath path, byte[] value, int depth)
     {
         if (!Array.TrueForAll(path.Steps, static step => step.IsStatic))
@@ -120,13 +126,15 @@ internal static class JsonWriteCommands
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree);
         found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.Behind(value) == value + 1);
-        call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.To.Write(tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));
+        call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.To.Write(
+            tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));
     }
 
     private static void OnToggle(JsonCall call)
     {
         DocumentPath path = call.PathAt(2);
-        call.ChangeEach(path, JsonType.Boolean, () => DocumentPath.Missing(path.Text, "not a bool"), Answer, (rewrite, value) => rewrite.To.Write(Turned(value)));
+        call.ChangeEach(path, JsonType.Boolean, () => DocumentPath.Missing(path.Text, "not a bool"), Answer,
+            (rewrite, value) => rewrite.To.Write(Turned(value)));
 
         ReadOnlySpan<byte> Turned(int value) => call.Tree.Text(value)[0] == 't' ? "false"u8 : "true"u8;
 
@@ -162,7 +170,10 @@ internal static class JsonWriteCommands
         }
     }
 
-    /// <summary>RESP3 has an array of numbers for any path. RESP2 has JSON text: an array, or for a legacy path the last number.</summary>
+    /// <summary>
+    /// Applies an operation to each number at a path. In RESP3, the reply is always an array of numbers. In RESP2, it
+    /// is JSON text: an array, or only the last number for a legacy path.
+    /// </summary>
     private static void OnArithmetic(JsonCall call, Func<JsonNumber, JsonNumber, JsonNumber> calculate)
     {
         DocumentPath path = call.PathAt(2);

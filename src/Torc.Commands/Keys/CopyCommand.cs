@@ -37,7 +37,7 @@ internal static class CopyCommand
         return error.IsEmpty;
     }
 
-    /// <summary>The error in the options, empty when there is none.</summary>
+    /// <summary>Parses the options. Returns an error message, or an empty span on success.</summary>
     private static ReadOnlySpan<byte> TryParse(Request request, out Options options)
     {
         options = new Options { Keyspace = request.Keyspace };

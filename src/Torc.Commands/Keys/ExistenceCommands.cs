@@ -91,7 +91,7 @@ internal static class ExistenceCommands
     private static void OnType(in ReadContext context) =>
         context.Reply.SimpleString(DataTypes.NameOf(context.IsLive ? context.Row.Kind : RowKind.None));
 
-    /// <summary>The same command for each key by itself; the sum of what they answer.</summary>
+    /// <summary>Runs the command once per key, and sums the replies.</summary>
     private sealed class KeySum : KeysPlan
     {
         private long _sum;

@@ -27,9 +27,9 @@ internal static class ExpiryCondition
         return option.Is("LT"u8) ? ExpiryConditions.IfEarlier : ExpiryConditions.None;
     }
 
-    /// <param name="conditions">All have to hold.</param>
-    /// <param name="current">0 when there is no deadline, which counts as later than any.</param>
-    /// <param name="deadline">The new one.</param>
+    /// <param name="conditions">The conditions, all of which must hold.</param>
+    /// <param name="current">The current expiry time, or 0 for none, which compares as later than any time.</param>
+    /// <param name="deadline">The new expiry time.</param>
     public static bool Applies(ExpiryConditions conditions, long current, long deadline)
     {
         if ((conditions & ExpiryConditions.IfNoExpiry) != 0 && current != 0)

@@ -7,7 +7,7 @@ namespace Torc.Commands.Keys;
 /// <summary>KEYS: every key of the cluster that matches, in one reply of bounded size.</summary>
 internal static class KeysCommand
 {
-    /// <summary>A longer reply is refused: the whole of it is held in memory.</summary>
+    /// <summary>Longer replies are refused, because the entire reply is buffered in memory.</summary>
     public const int ReplyBytesMax = 64 * 1024 * 1024;
 
     public static IEnumerable<CommandSpec> Specs =>

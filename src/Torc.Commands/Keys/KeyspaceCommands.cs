@@ -13,7 +13,7 @@ namespace Torc.Commands.Keys;
 /// </summary>
 internal static class KeyspaceCommands
 {
-    /// <summary>Ends the summary of each command about all keys.</summary>
+    /// <summary>A note appended to the summary of each command that covers all keys.</summary>
     internal const string OnClusterPort =
         " On the port for cluster clients, it covers only the slots for which this node is the master.";
 
@@ -36,7 +36,10 @@ internal static class KeyspaceCommands
             with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushAll },
     ];
 
-    /// <summary>A flush cannot report its keys to a change feed, so it is refused before anything is deleted.</summary>
+    /// <summary>
+    /// Returns the reason why a change feed prevents the flush, or null. A flush cannot report its keys to a feed, so
+    /// it is refused before anything is deleted.
+    /// </summary>
     internal static string? FindFeedObstacle(PlanContext context) => context.Session.View.Map!.Feeds.FindObstacle(
         FlushesAll(context) ? null : context.Call.Keyspace, "be flushed");
 
@@ -125,7 +128,11 @@ internal static class KeyspaceCommands
             Begin(context, _parts.Count);
         }
 
-        /// <summary>Nothing may be left behind when every master was told this command.</summary>
+        /// <summary>
+        /// Returns the partitions to flush for a cluster client: those whose master is this node, and those whose
+        /// master changed so recently that nodes may disagree. Sending the command to every master then misses no
+        /// partition.
+        /// </summary>
         private static IReadOnlyList<ushort> Unsettled(Session session) =>
             session.Node.Topology.At(session.Now)?.OwnOrUnsettled(session.Now, session.Node.Control.LinkSilenceMs * Instant.MicrosPerMs) ?? [];
 

@@ -7,7 +7,7 @@ namespace Torc.Commands.Keys;
 /// <summary>MEMORY USAGE. <see cref="NodeMemoryCommands"/> has the other subcommands.</summary>
 internal static class MemoryCommand
 {
-    /// <summary>A record's header and its place in the key directory.</summary>
+    /// <summary>The overhead per key: the log record's header and its entry in the in-memory index.</summary>
     private const int RecordBytes = 48;
 
     private static readonly string[] Help =
@@ -29,8 +29,18 @@ internal static class MemoryCommand
             [
                 new()
                 {
-                    Name = "memory|usage", Arity = -3, Kind = CommandKind.Read, OnRead = OnUsage, Check = Check, Flags = CommandFlags.ReadOnly | CommandFlags.Passive,
-                    Keys = new KeyPositions(2, 2, 1), KeyUses = ["RO"], Categories = CategoryNames.ReadSlow, Group = "server", Since = "4.0.0", Syntax = "key [SAMPLES count]",
+                    Name = "memory|usage",
+                    Arity = -3,
+                    Kind = CommandKind.Read,
+                    OnRead = OnUsage,
+                    Check = Check,
+                    Flags = CommandFlags.ReadOnly | CommandFlags.Passive,
+                    Keys = new KeyPositions(2, 2, 1),
+                    KeyUses = ["RO"],
+                    Categories = CategoryNames.ReadSlow,
+                    Group = "server",
+                    Since = "4.0.0",
+                    Syntax = "key [SAMPLES count]",
                     Complexity = "O(1)", Summary = "Reports how many bytes of memory a key uses on one replica.",
                 },
                 .. NodeMemoryCommands.Specs,

@@ -10,11 +10,12 @@ namespace Torc.Commands.Keys;
 internal abstract class PartitionWalk : CommandPlan
 {
     /// <summary>
-    /// Ranges under way at once: enough to keep other nodes busy while this one waits for them, and few enough that what other clients ask comes between them soon.
+    /// The number of concurrent range scans. It is high enough to keep other nodes busy while this node waits, and low
+    /// enough not to delay other clients' requests.
     /// </summary>
     private const int PartitionsAtOnceMax = 4;
 
-    /// <summary>Records of one range.</summary>
+    /// <summary>The maximum number of records that one range scan examines.</summary>
     private const int RangeBudget = 1_000;
 
     /// <summary>With many partitions, concurrency rises and the range size falls by up to this factor.</summary>
@@ -68,13 +69,16 @@ internal abstract class PartitionWalk : CommandPlan
             Walk(context, partitions);
     }
 
-    /// <summary>Only keys that match it are of interest; empty for all. Others may come all the same.</summary>
+    /// <summary>
+    /// A pattern that replicas may use to filter keys, or empty for all keys. Keys that do not match may still be
+    /// delivered.
+    /// </summary>
     protected virtual ReadOnlySpan<byte> Pattern(PlanContext context) => default;
 
-    /// <summary>A live key. May finish the plan.</summary>
+    /// <summary>Called for each live key. It may finish the plan.</summary>
     protected abstract void OnKey(PlanContext context, ReadOnlySpan<byte> key);
 
-    /// <summary>All were seen: write the reply.</summary>
+    /// <summary>Called after the last key, to write the reply.</summary>
     protected abstract void OnEnd(PlanContext context);
 
     private void Walk(PlanContext context, IReadOnlyList<ushort> partitions)

@@ -13,7 +13,9 @@ internal static class RandomKeyCommand
 {
     private const int RangeBudget = 16;
 
-    /// <summary>After this many empty partitions, a survey finds the ones that have keys.</summary>
+    /// <summary>
+    /// After this many empty partitions, the plan asks the nodes which partitions have keys (a survey).
+    /// </summary>
     private const int TurnsBeforeSurvey = 4;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -34,9 +36,12 @@ internal static class RandomKeyCommand
     {
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
-        private int _place; // of the partition
+        private int _place; // the current position in _partitions
 
-        /// <summary>Turns to another partition; the first one is visited again at the end, from its beginning.</summary>
+        /// <summary>
+        /// The number of partitions scanned to their end. The first partition is entered at a random position, so it is
+        /// scanned again from its start at the end.
+        /// </summary>
         private int _turns;
 
         public override void Start(PlanContext context) => Search(context, context.Partitions);

@@ -11,7 +11,7 @@ namespace Torc.Commands.Keys;
 /// </summary>
 internal static class RenameCommands
 {
-    /// <summary>A source that changes faster than this is not moved.</summary>
+    /// <summary>The rename gives up with a TIMEOUT error if the source changes during this many attempts.</summary>
     public const int AttemptsMax = 8;
 
     private const string Promise =
@@ -106,13 +106,14 @@ internal static class RenameCommands
             }
             else if (_row is null && _written!.Kind != RowKind.String)
             {
-                // Its last elements were taken by others, who were told of them: they must not be there under the new name.
+                // Other clients have popped the source's last elements since it was copied. Delete the destination, so
+                // that those elements are not delivered twice.
                 _step = Step.LookAtDestination;
                 MovedRow.Ask(context, context.Arguments[2]);
             }
             else if (_row is null)
             {
-                // Moved, and then deleted or expired at its old name by somebody else: the rename came first.
+                // The source was deleted or expired after it was copied, so treat the rename as having happened first.
                 Finish(context, 1);
             }
             else if (context.Arguments[1].SequenceEqual(context.Arguments[2]))

@@ -17,13 +17,16 @@ internal static class ScanCommand
 {
     public const int CountDefault = 10;
 
-    /// <summary>Partitions asked at once.</summary>
+    /// <summary>The maximum number of partitions that are queried concurrently.</summary>
     private const int WindowMax = 32;
 
-    /// <summary>A call starts a survey once it averages less than one key per this many partitions.</summary>
+    /// <summary>
+    /// Once a call averages less than one key per this many partitions, it asks the nodes which partitions have keys (a
+    /// survey), and skips the others.
+    /// </summary>
     private const int SparsePartitions = 7;
 
-    /// <summary>A call over empty partitions ends here, with a cursor.</summary>
+    /// <summary>A call returns a cursor after this many partitions, even if it has found no keys.</summary>
     private const int PartitionsPerCallMax = 1_024;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -50,7 +53,7 @@ internal static class ScanCommand
         },
     ];
 
-    /// <summary>The keys that an admitted call asks for.</summary>
+    /// <summary>Returns the key filter of a call whose arguments have been validated.</summary>
     public static KeyFilter FilterOf(CommandBuffer arguments)
     {
         TryParse(arguments, out Options options);
@@ -78,7 +81,7 @@ internal static class ScanCommand
         return error.IsEmpty && GlobPattern.Check(options.Pattern, reply);
     }
 
-    /// <summary>The error in the options, empty when there is none.</summary>
+    /// <summary>Parses the options. Returns an error message, or an empty span on success.</summary>
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
     {
         options = new Options { Count = CountDefault, IsClusterScan = arguments[0].Is("CLUSTERSCAN"u8) };
@@ -121,7 +124,7 @@ internal static class ScanCommand
         return default;
     }
 
-    /// <summary>A name that is no type matches no key, as in Redis 7.</summary>
+    /// <summary>Resolves the TYPE option. As in Redis 7, an unknown type name matches no key.</summary>
     private static int KindOf(ReadOnlySpan<byte> name) => (int?)DataTypes.Find(name)?.Kind ?? -1;
 
     private sealed class Plan : CommandPlan
@@ -131,13 +134,13 @@ internal static class ScanCommand
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
         private KeyFilter _filter;
-        private int _place; // of the partition to go on with
-        private ulong _hash; // from which to go on in it
+        private int _place; // the position in _partitions at which to continue
+        private ulong _hash; // the key hash at which to continue in that partition
         private int _windowSize = 1;
         private int _firstPart;
         private int _budget;
 
-        /// <summary>Records looked at, as far as the replies tell.</summary>
+        /// <summary>The number of records examined, estimated from the replies.</summary>
         private int _visited;
         private int _partitionsDone;
         private int _found;
@@ -152,7 +155,7 @@ internal static class ScanCommand
                 _partitions = [(ushort)context.Session.View.Map!.PartitionOf(slot)];
             bool isKnown = ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from);
             Check.That(isKnown);
-            // Of a partition that this node is master of no more the next one takes the place.
+            // If this node is no longer the master of the cursor's partition, continue with the next partition.
             while (_place < _partitions.Count && _partitions[_place] < from.Partition)
                 _place++;
             if (_place == _partitions.Count)
@@ -212,7 +215,9 @@ internal static class ScanCommand
             _windowSize = Math.Min(_windowSize * 2, WindowMax);
         }
 
-        /// <summary>Takes what the window's partitions answered, in order; false when the call is finished.</summary>
+        /// <summary>
+        /// Processes the replies of the current window in order. Returns false if the call has finished.
+        /// </summary>
         private bool TakeWindow(PlanContext context)
         {
             TryParse(context.Arguments, out Options options);
@@ -230,7 +235,10 @@ internal static class ScanCommand
             return !context.Finished;
         }
 
-        /// <summary>Takes one partition's range up to an end that a cursor can name; true when the partition is finished.</summary>
+        /// <summary>
+        /// Collects one reply's keys, up to the last position that a cursor can encode. Returns true if the partition
+        /// is exhausted.
+        /// </summary>
         private bool Take(PlanContext context, ReadOnlySpan<byte> reply, in Options options)
         {
             var reader = new ReplyReader(reply);
@@ -249,7 +257,7 @@ internal static class ScanCommand
                     TakeKey(key);
             }
             _partitionsDone += end == 0 ? 1 : 0;
-            // A range that does not finish its partition ended because the budget was spent, on keys or on what is left of deleted ones.
+            // A range that stops before the end of its partition has used up the budget, on live keys or tombstones.
             _visited = end == 0 ? _visited + keys : Math.Max(_visited, options.Count);
             _place += end == 0 ? 1 : 0;
             _hash = end == 0 ? 0 : aligned;
@@ -264,7 +272,7 @@ internal static class ScanCommand
             _found++;
         }
 
-        /// <summary>The range is shorter than cursors can tell apart: more records are looked at at once.</summary>
+        /// <summary>Doubles the record budget, because the last range was too short to advance the cursor.</summary>
         private void AskForMore(PlanContext context)
         {
             _windowSize = 1;

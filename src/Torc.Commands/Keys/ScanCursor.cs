@@ -3,21 +3,24 @@ namespace Torc.Commands.Keys;
 /// <summary>
 /// The position of a SCAN, encoded in one number so that no node has to keep state:
 /// <code>
-/// bit 52 .. 16                                                    15 .. 0
-/// partition, then the highest bits of the hash from which to go on   CRC-16 of the others
+/// bits 52 .. 16                                                 bits 15 .. 0
+/// partition, then the top bits of the key hash to resume from   CRC-16 of the upper bits
 /// </code>
 /// The partition takes as many of the 37 bits as the partition count needs, and the hash takes the rest. Cursor 0
 /// starts a scan and also marks its end. The number stays below 2^53, because JavaScript and other clients that store
 /// numbers as doubles would round larger ones. A batch ends only at a position that a cursor can express, and later
 /// keys are left for the next call, so that each unchanged key is returned once.
 /// </summary>
-/// <remarks>The checksum tells cursors from other numbers. Cursors of the first version meant other places, and a scan that went on from there would skip keys.</remarks>
+/// <remarks>
+/// The checksum rejects numbers that are not valid cursors. Cursors of Torc's first version had a different layout, and
+/// resuming from such a cursor would skip keys.
+/// </remarks>
 internal readonly record struct ScanCursor(int Partition, ulong Hash)
 {
     private const int PlaceBits = 37;
     private const int CheckBits = 16;
 
-    /// <summary>False when no reply ever said it in a cluster of so many partitions.</summary>
+    /// <summary>Decodes a cursor. Returns false if it is out of range or its checksum is wrong.</summary>
     public static bool TryDecode(ulong cursor, int partitionCount, out ScanCursor position)
     {
         ulong place = cursor >> CheckBits;
@@ -26,7 +29,7 @@ internal readonly record struct ScanCursor(int Partition, ulong Hash)
         return cursor == 0 || (place >> PlaceBits == 0 && (ushort)cursor == Check(place));
     }
 
-    /// <summary>The greatest end that a cursor can name and that is not above this one.</summary>
+    /// <summary>Rounds a hash down to the nearest position that a cursor can encode.</summary>
     public static ulong Align(ulong hash, int partitionCount)
     {
         int dropped = 64 - HashBits(partitionCount);

@@ -8,8 +8,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Keys;
 
 /// <summary>
-/// SWAPDB: the voters decide a cluster map in which two databases have exchanged numbers
-/// (<see cref="DatabaseMapping"/>).
+/// SWAPDB: exchanges the numbers of two databases in the cluster map (<see cref="DatabaseMapping"/>), which requires
+/// consensus but moves no keys.
 /// </summary>
 internal static class SwapCommand
 {
@@ -35,7 +35,8 @@ internal static class SwapCommand
             reply.Error("ERR invalid first DB index"u8);
         else if (!ArgumentText.TryInteger(request.Arguments[2], out _))
             reply.Error("ERR invalid second DB index"u8);
-        else if (!ArgumentText.TryKeyspace(request.Arguments[1], out _, out ReadOnlySpan<byte> error) || !ArgumentText.TryKeyspace(request.Arguments[2], out _, out error))
+        else if (!ArgumentText.TryKeyspace(request.Arguments[1], out _, out ReadOnlySpan<byte> error)
+            || !ArgumentText.TryKeyspace(request.Arguments[2], out _, out error))
             reply.Error(error);
         else
             return true;

@@ -36,7 +36,9 @@ internal static class UncommittedKeys
         return reply.Written.ToArray();
     }
 
-    /// <summary>The first call of a scan returns the keys that the transaction has created.</summary>
+    /// <summary>
+    /// Adjusts a SCAN reply. Keys that the transaction has created are added to the scan's first batch.
+    /// </summary>
     public static ReadOnlySpan<byte> Scan(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         using var reply = new ByteWriter();
@@ -48,7 +50,10 @@ internal static class UncommittedKeys
         return reply.Written.ToArray();
     }
 
-    /// <summary>RANDOMKEY itself skips deleted keys. It returns a created key if it finds no other.</summary>
+    /// <summary>
+    /// Adjusts a RANDOMKEY reply. The command already skips deleted keys, so this only supplies a newly created key if
+    /// the store had none.
+    /// </summary>
     public static ReadOnlySpan<byte> Pick(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         if (!ReplyReader.IsNull(stored) || Created(transaction, request.Keyspace, default) is not [{ } key, ..])

@@ -102,7 +102,7 @@ internal static class ListCommands
         context.Reply.Integer(found.Count > 0 ? count : context.IsLive ? -1 : 0);
     }
 
-    /// <summary>Where the third argument is in the list.</summary>
+    /// <summary>Returns the indexes of the elements that equal argument 3: LINSERT's pivot or LREM's element.</summary>
     private static List<int> Find(scoped in WriteContext context, bool fromEnd, long wanted) =>
         context.IsLive ? ListSearch.Find(new ElementReader(context.Row, 0), context.Arguments[3], fromEnd, wanted) : [];
 

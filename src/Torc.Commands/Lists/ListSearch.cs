@@ -5,15 +5,18 @@ namespace Torc.Commands.Lists;
 /// <summary>Finds matching elements in a list, and stops as soon as it has enough.</summary>
 internal static class ListSearch
 {
-    /// <summary>Elements can only be read forwards. So a search from the end takes so many at first, and twice as many each time.</summary>
+    /// <summary>
+    /// The size of the first batch. Elements can only be read forward, so a search from the tail of a large list reads
+    /// batches that double in size.
+    /// </summary>
     private const int FirstStretch = 64;
 
-    /// <param name="list">Before its first element.</param>
-    /// <param name="element">To be found.</param>
-    /// <param name="fromEnd">The search begins with the last element.</param>
-    /// <param name="wanted">It ends with so many.</param>
-    /// <param name="lookedMax">Or after a look at so many.</param>
-    /// <returns>Their ranks, in the order of the search.</returns>
+    /// <param name="list">A reader positioned before the list's first element.</param>
+    /// <param name="element">The value to find.</param>
+    /// <param name="fromEnd">Whether to search from the tail.</param>
+    /// <param name="wanted">The maximum number of matches.</param>
+    /// <param name="lookedMax">The maximum number of elements to examine.</param>
+    /// <returns>The indexes of the matches, in search order.</returns>
     public static List<int> Find(ElementReader list, ReadOnlySpan<byte> element, bool fromEnd, long wanted, long lookedMax = long.MaxValue)
     {
         List<int> found = [];

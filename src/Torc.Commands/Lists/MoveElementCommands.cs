@@ -14,7 +14,9 @@ internal static class MoveElementCommands
     private static readonly byte PushedAtHead = KeyEvents.Find("lpush"), PushedAtTail = KeyEvents.Find("rpush");
     private static readonly byte PoppedAtHead = KeyEvents.Find("lpop"), PoppedAtTail = KeyEvents.Find("rpop");
 
-    /// <summary>Only the first key is waited for. It is run as it came.</summary>
+    /// <summary>
+    /// Blocks only on the source key. When that key has an element, the original command runs unchanged.
+    /// </summary>
     private static readonly Blocking Wait = new(
         RowKind.List, KeyPositions.One, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, _, one) => one.CopyFrom(arguments));
 

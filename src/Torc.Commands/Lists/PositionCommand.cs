@@ -18,7 +18,7 @@ internal static class PositionCommand
     private struct Options
     {
         public long Rank;
-        public long Count; // -1: the client asked for one
+        public long Count; // -1 without COUNT, in which case the reply is a single index
         public long LengthMax;
     }
 
@@ -63,8 +63,11 @@ internal static class PositionCommand
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         TryParse(context.Arguments, out Options options);
-        long passed = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue), wanted = options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => options.Count };
-        List<int> found = ListSearch.Find(elements, context.Arguments[2], fromEnd: options.Rank < 0, passed + wanted, options.LengthMax == 0 ? long.MaxValue : options.LengthMax);
+        long passed = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue),
+            wanted = options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => options.Count };
+        List<int> found = ListSearch.Find(
+            elements, context.Arguments[2], fromEnd: options.Rank < 0, passed + wanted,
+            options.LengthMax == 0 ? long.MaxValue : options.LengthMax);
         found.RemoveRange(0, (int)Math.Min(passed, found.Count));
         if (options.Count < 0 && found.Count == 0)
             context.Reply.Null(context.Request.Protocol);

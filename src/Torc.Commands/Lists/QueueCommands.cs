@@ -22,14 +22,17 @@ internal static class QueueCommands
     private static CommandSpec Push(string name, string since, string summary)
     {
         bool atHead = name[0] == 'l', isOld = name[^1] == 'x';
-        return ListCommands.Family.Change(name, -3, since, "key element [element ...]", (ref WriteContext context) => OnPush(ref context, atHead, isOld), "RW insert", summary);
+        return ListCommands.Family.Change(
+            name, -3, since, "key element [element ...]",
+            (ref WriteContext context) => OnPush(ref context, atHead, isOld), "RW insert", summary);
     }
 
     private static CommandSpec Pop(string name, string summary)
     {
         bool atHead = name[0] == 'l';
         return ListCommands.Family.Change(
-            name, -2, "1.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, atHead), "RW access delete", summary, grows: false, check: PoppedCount.Check);
+            name, -2, "1.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, atHead),
+            "RW access delete", summary, grows: false, check: PoppedCount.Check);
     }
 
     private static void OnPush(ref WriteContext context, bool atHead, bool isOld)
@@ -73,7 +76,7 @@ internal static class QueueCommands
         context.Replace(large, atHead ? 0 : large.Count, 0, pushed.Written, added);
     }
 
-    /// <summary>As they will stand in the list: at its head the last one comes first.</summary>
+    /// <summary>Writes the pushed elements in list order. A push at the head reverses the arguments.</summary>
     private static void WritePushed(ByteWriter to, CommandBuffer arguments, bool atHead)
     {
         for (int i = 2; i < arguments.Count; i++)
@@ -136,7 +139,7 @@ internal static class QueueCommands
             reply.Bulk(elements.Name);
     }
 
-    /// <summary>The last one first.</summary>
+    /// <summary>Replies with the last elements of a list, starting at the tail.</summary>
     private static void AnswerFromTail(ByteWriter reply, ReadOnlySpan<byte> packed, int count)
     {
         var elements = new ElementTable(RowKind.List, packed, 0);

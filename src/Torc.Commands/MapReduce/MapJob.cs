@@ -10,13 +10,16 @@ using Torc.Scripts.Mapping;
 namespace Torc.Commands.MapReduce;
 
 /// <summary>
-/// The map step for some partitions of a shard. Each turn copies a range of rows, and the script reads the copies on
+/// The map phase for some partitions of a shard. Each step copies a range of rows, and the script reads the copies on
 /// another thread, so it never blocks an event loop. The partial result is the row count (u64) followed by the script's
 /// output.
 /// </summary>
 internal sealed class MapJob : PrefixJob
 {
-    /// <summary>Never given back to the pool: the script may still be reading it when the job is dropped.</summary>
+    /// <summary>
+    /// The copied rows. The buffer is never returned to the pool, because the script may still be reading it when the
+    /// job is canceled.
+    /// </summary>
     private readonly ByteWriter _copies = new();
 
     private MapReduceCall _call = null!;

@@ -32,20 +32,24 @@ internal sealed class MapReduceCall
 
     public string? Name { get; private set; }
 
-    /// <summary>Null: rows of all kinds that can be mapped.</summary>
+    /// <summary>The TYPE filter, or null for all supported types.</summary>
     public MappedKind? Kind { get; private set; }
 
     public int TimeoutMs { get; private set; }
 
-    /// <summary>Where <see cref="TimeoutMs"/> comes from.</summary>
+    /// <summary>
+    /// The name of the setting or option that determined <see cref="TimeoutMs"/>, for error messages.
+    /// </summary>
     public string TimeLimit { get; private set; } = "mapreduce-timeout-ms";
 
     public long MemoryBytesMax { get; private set; }
 
-    /// <summary>The limit on memory, as an error names it.</summary>
+    /// <summary>Describes the memory limit and its source, for error messages.</summary>
     public string MemoryLimit => $"{MemoryBytesMax} bytes ({_memoryLimit})";
 
-    public static bool TryRead(CommandBuffer arguments, NodeOptions options, [NotNullWhen(true)] out MapReduceCall? call, [NotNullWhen(false)] out string? error)
+    public static bool TryRead(
+        CommandBuffer arguments, NodeOptions options, [NotNullWhen(true)] out MapReduceCall? call,
+        [NotNullWhen(false)] out string? error)
     {
         call = new MapReduceCall(arguments, options);
         error = arguments[ScriptAt].Length > ScriptBytesMax
@@ -61,7 +65,8 @@ internal sealed class MapReduceCall
         return error is null;
     }
 
-    /// <param name="replyProtocol">Null makes a mapper.</param>
+    /// <summary>Compiles the script and creates an interpreter for it.</summary>
+    /// <param name="replyProtocol">The client's protocol for the reduce phase, or null for the map phase.</param>
     public bool TryMakeMachine(RespProtocol? replyProtocol, int seed, [NotNullWhen(true)] out MapReduceMachine? machine, [NotNullWhen(false)] out string? error)
     {
         machine = CompiledScript.TryCompile(_arguments[ScriptAt], out CompiledScript? script, out error)
@@ -75,7 +80,7 @@ internal sealed class MapReduceCall
             ? $"ERR the map-reduce job needs more than {MemoryLimit}; emit less data, or merge values with combine"
             : failed.Error!;
 
-    /// <summary>What was expected, when it is wrong.</summary>
+    /// <summary>Parses one option. Returns null on success, or a description of the expected input.</summary>
     private string? ReadOption(ReadOnlySpan<byte> option, ReadOnlySpan<byte> value)
     {
         bool isNumber = ArgumentText.TryInteger(value, out long number);

@@ -34,7 +34,11 @@ internal static class MapReduceCommands
             [
                 new()
                 {
-                    Name = Container + "|run", Arity = -4, Kind = CommandKind.Plan, MakePlan = static () => new MapReducePlan(), MakeJob = static () => new MapJob(),
+                    Name = Container + "|run",
+                    Arity = -4,
+                    Kind = CommandKind.Plan,
+                    MakePlan = static () => new MapReducePlan(),
+                    MakeJob = static () => new MapJob(),
                     Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Level = ClusterLevel.Indexes,
                     Categories = ["read", .. Categories], Group = "scripting", Syntax = RunSyntax,
                     Complexity = "O(N) for N keys in the database",

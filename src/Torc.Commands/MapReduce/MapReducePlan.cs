@@ -16,7 +16,10 @@ namespace Torc.Commands.MapReduce;
 /// </summary>
 internal sealed class MapReducePlan : CommandPlan
 {
-    /// <summary>Of one order: what a node that dies takes along, and the grain of the progress.</summary>
+    /// <summary>
+    /// The maximum number of partitions per shard task. It bounds the work that is lost when a node fails, and sets the
+    /// granularity of progress reports.
+    /// </summary>
     private const int PartitionsMax = 4;
 
     private readonly Queue<(int Part, byte[] Reply)> _answers = [];
@@ -24,7 +27,8 @@ internal sealed class MapReducePlan : CommandPlan
     private MapReduceMachine _machine = null!;
     private MapReduceProgress? _progress;
     private ScatterGatherQuery? _gather;
-    private MapReduceStep _step; // written aside, and read when that pause is answered
+    // Written by the script's thread, and read after the request numbered _pausePart has completed.
+    private MapReduceStep _step;
     private bool _isHungry;
     private int _pausePart = -1, _tickPart = -1;
 
@@ -81,17 +85,27 @@ internal sealed class MapReducePlan : CommandPlan
         else if (!_isHungry && _pausePart < 0)
             _pausePart = TaskCommand.Pause(context, () => _step = _machine.Step());
 
-        // Nothing else may come for long, and a cancel comes by another connection.
+        // Wake up on every tick to check for a timeout, or a cancellation from another connection, because no other
+        // reply may arrive for a long time.
         if (!context.Finished && _tickPart < 0)
             _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
     }
 
-    /// <summary>The other nodes are asked only when the script has shown that it returns its steps.</summary>
+    /// <summary>
+    /// Passes the next partial result to the script. The query starts on the first call, so other nodes are contacted
+    /// only after the script has returned its map and reduce functions.
+    /// </summary>
     private void Feed(PlanContext context)
     {
         if (_gather is null)
         {
-            _gather = new ScatterGatherQuery(context, new GatherOptions(_call.TimeoutMs) { PartitionsMax = PartitionsMax, Spreads = true, ComparesFirst = true, TimeLimit = _call.TimeLimit }, Take);
+            _gather = new ScatterGatherQuery(context, new GatherOptions(_call.TimeoutMs)
+            {
+                PartitionsMax = PartitionsMax,
+                Spreads = true,
+                ComparesFirst = true,
+                TimeLimit = _call.TimeLimit
+            }, Take);
             _gather.Start();
         }
         while (_isHungry && _answers.TryDequeue(out (int Part, byte[] Reply) answer))

@@ -24,7 +24,7 @@ internal sealed class MapReduceProgress(long client, string user, string name, b
 
     public long PartitionsDone => Interlocked.Read(ref _partitionsDone);
 
-    /// <summary>Of the partitions that are done.</summary>
+    /// <summary>The number of rows mapped in the finished partitions.</summary>
     public long Rows => Interlocked.Read(ref _rows);
 
     public long ElapsedMs(Instant now) => Math.Max(now.MsSince(start), 0);
@@ -38,20 +38,24 @@ internal sealed class MapReduceProgress(long client, string user, string name, b
     }
 }
 
-/// <summary>The map-reduces that clients of this node wait for, by the id of the client. Any thread may use it.</summary>
+/// <summary>The running map-reduce jobs of this node's clients, keyed by client ID. Thread-safe.</summary>
 internal sealed class MapReduceTable
 {
-    /// <summary>Each may take its limit of memory here, and on every shard of the cluster.</summary>
+    /// <summary>
+    /// Limits concurrent jobs, because each may use its full memory limit on this node and on every shard.
+    /// </summary>
     public const int RunningMax = 8;
 
     private readonly ConcurrentDictionary<long, MapReduceProgress> _running = new();
     private int _count;
 
-    /// <summary>Null when too many run.</summary>
+    /// <summary>Registers a job. Returns null if too many jobs are running.</summary>
     public MapReduceProgress? TryBegin(Session session, MapReduceCall call)
     {
         if (Interlocked.Increment(ref _count) <= RunningMax)
-            return _running[session.Id] = new MapReduceProgress(session.Id, session.Login.UserName, call.Name ?? session.Id.ToString(CultureInfo.InvariantCulture), call.Prefix, session.Now);
+            return _running[session.Id] = new MapReduceProgress(
+                session.Id, session.Login.UserName, call.Name ?? session.Id.ToString(CultureInfo.InvariantCulture),
+                call.Prefix, session.Now);
         Interlocked.Decrement(ref _count);
         return null;
     }
@@ -62,8 +66,8 @@ internal sealed class MapReduceTable
             Interlocked.Decrement(ref _count);
     }
 
-    /// <summary>A user sees only its own.</summary>
-    /// <param name="name">Null: of any name.</param>
+    /// <summary>Lists a user's jobs. Users cannot see each other's jobs.</summary>
+    /// <param name="name">The job name to match, or null for all names.</param>
     public List<MapReduceProgress> Find(string user, string? name) =>
         [.. _running.Values.Where(progress => progress.User == user && progress.Name == (name ?? progress.Name)).OrderBy(static progress => progress.Client)];
 }

@@ -6,7 +6,8 @@ namespace Torc.Commands.Memcached;
 
 /// <summary>
 /// Runs the requests of a <see cref="MemcachedSession"/> that uses the binary protocol. Each request becomes either a
-/// command, whose reply <see cref="BinaryReplies"/> translates, or a finished response that waits for its turn.
+/// command, whose reply <see cref="BinaryReplies"/> translates, or a finished response that is queued behind earlier
+/// replies.
 /// </summary>
 internal sealed class BinaryRequests(Session session, CommandDraft draft, PendingReplies pending) : IDisposable
 {

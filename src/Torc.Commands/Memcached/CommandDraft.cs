@@ -9,7 +9,9 @@ namespace Torc.Commands.Memcached;
 /// <summary>Builds a command as a Redis client would send it, and submits it to a session.</summary>
 internal sealed class CommandDraft : IDisposable
 {
-    /// <summary>Room for "*NN\r\n" in front: the number of arguments is known last.</summary>
+    /// <summary>
+    /// The space reserved for the array header "*NN\r\n", which is filled in once the argument count is known.
+    /// </summary>
     private const int HeaderBytesMax = 5;
 
     private const int NumberBytesMax = 20;
@@ -48,7 +50,7 @@ internal sealed class CommandDraft : IDisposable
     public CommandDraft With<T>(ItemOption option, T? number)
         where T : struct, IUtf8SpanFormattable => number is { } given ? With(option).Add(given) : this;
 
-    /// <summary>The session has to take commands.</summary>
+    /// <summary>Submits the command. The session must be ready to accept a command.</summary>
     public void Send(Session session, Instant now)
     {
         Span<byte> header = _bytes.Patch(0, HeaderBytesMax);

@@ -10,13 +10,19 @@ namespace Torc.Commands.Memcached;
 /// </summary>
 internal static class ItemCas
 {
-    /// <summary>Clients that keep numbers as doubles hold so many.</summary>
+    /// <summary>
+    /// CAS values have 53 bits, so that clients that store numbers as doubles can represent them exactly.
+    /// </summary>
     private const int Bits = 53;
 
-    /// <summary>Longer values never share a version.</summary>
+    /// <summary>
+    /// Longer values are not hashed. Their writes are never coalesced, so the version alone identifies them.
+    /// </summary>
     private const int HashedBytesMax = 128 * 1024;
 
-    /// <summary>For what a change writes.</summary>
+    /// <summary>
+    /// Returns the CAS value for a write: the client's NEWCAS, or a hash of the timestamp and request ID.
+    /// </summary>
     public static ulong Draw(in WriteContext context, in ItemOptions options)
     {
         RequestId name = context.Request.RequestId;
@@ -24,7 +30,10 @@ internal static class ItemCas
         return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, name.Number));
     }
 
-    /// <summary>Of a live string. One that a Redis command wrote has none stored: its number follows from its version and its bytes.</summary>
+    /// <summary>
+    /// Returns the CAS value of a live string. A string written by a Redis command has no stored CAS value, so it is
+    /// derived from the version and the contents.
+    /// </summary>
     public static ulong Of(in RowView row)
     {
         if (row.Attributes is { IsNone: false } stored)

@@ -11,7 +11,8 @@ namespace Torc.Commands.Memcached;
 
 /// <summary>
 /// The handlers of the <see cref="ItemCommands"/> that write. Each writes the whole row, and an expiry time in the past
-/// deletes it.
+/// deletes it. Some terms come from memcached's meta protocol: to vivify is to create an item on a miss, and a client
+/// wins an item when it is the first to claim the right to recompute it.
 /// </summary>
 internal static class ItemChanges
 {
@@ -77,11 +78,13 @@ internal static class ItemChanges
             return;
         context.Event = deadlineMs == context.Row.DeadlineMs ? (byte)0 : Touched;
         if (context.Row.ValueLength <= BytesMax(context))
-            Begin(ref context, wins ? before with { Marks = before.Marks | ItemMarks.Claimed } : before, deadlineMs, isRelative: false)?.Write(context.Row.Value);
+            Begin(
+                ref context, wins ? before with { Marks = before.Marks | ItemMarks.Claimed } : before, deadlineMs,
+                isRelative: false)?.Write(context.Row.Value);
         else if (HasPassed(context, deadlineMs))
             context.Delete();
         else
-            context.SetDeadline(deadlineMs); // A string in parts has no attributes.
+            context.SetDeadline(deadlineMs); // A value this large is chunked, and cannot store memcached attributes.
     }
 
     public static void OnIncrement(ref WriteContext context)
@@ -93,7 +96,8 @@ internal static class ItemChanges
             Vivify(ref context, options, Format(options.Initial, text), ItemMarks.None);
             return;
         }
-        bool isEmpty = context is { IsLive: true, Row: { Kind: RowKind.String, ValueLength: 0 } }; // memcached says that it is no number before it looks at the CAS
+        // For an empty value, memcached reports "not a number" before it compares the CAS value.
+        bool isEmpty = context is { IsLive: true, Row: { Kind: RowKind.String, ValueLength: 0 } };
         if ((!isEmpty && !IsExpected(context, options)) || !StringRow.TryValue(context.Row, isLive: true, context.Reply, out ReadOnlySpan<byte> old))
             return;
         if (!MemcachedWords.TryUnsigned(FirstWord(old), out ulong number))
@@ -124,21 +128,28 @@ internal static class ItemChanges
             return;
         }
         bool isEmptied = options.Has(ItemOption.Empty), isStale = options.Has(ItemOption.Invalidate);
-        var attributes = new ItemAttributes(ItemCas.Draw(context, options), isEmptied ? 0 : context.Row.Attributes.Flags, isStale ? ItemMarks.Stale : ItemMarks.None);
+        var attributes = new ItemAttributes(
+            ItemCas.Draw(context, options), isEmptied ? 0 : context.Row.Attributes.Flags,
+            isStale ? ItemMarks.Stale : ItemMarks.None);
         long deadlineMs = options.Has(ItemOption.Ttl) ? ItemOptions.DeadlineOf(options.Ttl, context.Now) : context.Row.DeadlineMs;
         context.Event = Stored;
         Begin(ref context, attributes, deadlineMs, isRelative: false)?.Write(isEmptied ? default : context.Row.Value);
         Answer(context, ItemOutcome.Done);
     }
 
-    /// <summary>Whether the mode and the CAS allow it; false with the answer written. What the new item keeps of the old one is put in.</summary>
+    /// <summary>
+    /// Checks the storage mode and the CAS value. Writes the reply and returns false if they forbid the write.
+    /// Otherwise it updates the attributes and expiry time with anything that is inherited from the old item.
+    /// </summary>
     private static bool MayStore(ref WriteContext context, in ItemOptions options, ref ItemAttributes attributes, ref long deadlineMs)
     {
         bool isJoined = options.Has(ItemOption.Append | ItemOption.Prepend);
         if (options.Has(ItemOption.Add))
             return !context.IsLive || Answer(context, ItemOutcome.NotStored);
         if (!context.IsLive)
-            return (isJoined && options.Has(ItemOption.Vivify)) || Answer(context, !isJoined && options.Has(ItemOption.Cas) ? ItemOutcome.NotFound : ItemOutcome.NotStored);
+            return (isJoined && options.Has(ItemOption.Vivify))
+                || Answer(context,
+                !isJoined && options.Has(ItemOption.Cas) ? ItemOutcome.NotFound : ItemOutcome.NotStored);
         if (!IsString(context))
             return false;
         ItemAttributes old = context.Row.Attributes;
@@ -152,7 +163,9 @@ internal static class ItemChanges
         return true;
     }
 
-    /// <summary>Makes an item that is missing. Who makes it claimed has won it.</summary>
+    /// <summary>
+    /// Creates a missing item. If it is created as claimed, this client wins the right to recompute it.
+    /// </summary>
     private static void Vivify(ref WriteContext context, in ItemOptions options, scoped ReadOnlySpan<byte> value, ItemMarks marks)
     {
         var attributes = new ItemAttributes(ItemCas.Draw(context, options), 0, ItemMarks.None);
@@ -162,7 +175,10 @@ internal static class ItemChanges
         Answer(context, Describe(context, attributes, deadlineMs, value.Length, wins: marks == ItemMarks.Claimed), options, value);
     }
 
-    /// <summary>The key holds a string, with the CAS that was given if one was; false with the answer written.</summary>
+    /// <summary>
+    /// Checks that the key holds a string, and that its CAS value matches if one was given. Otherwise it writes the
+    /// reply and returns false.
+    /// </summary>
     private static bool IsExpected(in WriteContext context, in ItemOptions options) => !context.IsLive
         ? Answer(context, ItemOutcome.NotFound)
         : IsString(context) && (!options.Has(ItemOption.Cas) || options.Cas == ItemCas.Of(context.Row) || Answer(context, ItemOutcome.Exists));
@@ -184,7 +200,10 @@ internal static class ItemChanges
         return bytes <= BytesMax(context);
     }
 
-    /// <summary>Where the value is to be written; null when the key is deleted instead.</summary>
+    /// <summary>
+    /// Starts writing an item, and returns the buffer for its value. If the expiry time has passed, it deletes the key
+    /// and returns null.
+    /// </summary>
     private static ByteWriter? Begin(ref WriteContext context, ItemAttributes attributes, long deadlineMs, bool isRelative)
     {
         if (!HasPassed(context, deadlineMs))
@@ -197,9 +216,12 @@ internal static class ItemChanges
     private static bool HasPassed(in WriteContext context, long deadlineMs) => deadlineMs != 0 && deadlineMs <= context.Now.WallMs;
 
     private static ItemReply Describe(in WriteContext context, ItemAttributes attributes, long deadlineMs, int bytes, bool wins = false) =>
-        new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(deadlineMs, context.Now), bytes, (ItemState)attributes.Marks | (wins ? ItemState.Won : ItemState.None));
+        new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(deadlineMs, context.Now), bytes,
+            (ItemState)attributes.Marks | (wins ? ItemState.Won : ItemState.None));
 
-    /// <summary>False, for those who refuse with it.</summary>
+    /// <summary>
+    /// Replies with an outcome. Always returns false, so that a failed check can reply and return in one expression.
+    /// </summary>
     private static bool Answer(in WriteContext context, ItemOutcome outcome)
     {
         context.Reply.Integer((long)outcome);
@@ -213,7 +235,10 @@ internal static class ItemChanges
             context.Reply.Bulk(value);
     }
 
-    /// <summary>memcached counts with a number that white space surrounds, and pads its own with some.</summary>
+    /// <summary>
+    /// Extracts the number from a value. memcached accepts surrounding whitespace, and pads its own results with
+    /// spaces.
+    /// </summary>
     private static ReadOnlySpan<byte> FirstWord(ReadOnlySpan<byte> value)
     {
         ReadOnlySpan<byte> blanks = " \t\n\v\f\r"u8;

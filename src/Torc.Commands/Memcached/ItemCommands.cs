@@ -16,7 +16,9 @@ namespace Torc.Commands.Memcached;
 /// </summary>
 internal static class ItemCommands
 {
-    /// <summary>Where the options begin: behind the key, or behind the value or number that follows it.</summary>
+    /// <summary>
+    /// The argument index of the first option: after the key, or after the value or delta that follows it.
+    /// </summary>
     public const int BehindKey = 2, BehindValue = 3;
 
     private const ItemOption Shown = ItemOption.WithValue | ItemOption.WithCas;
@@ -41,12 +43,16 @@ internal static class ItemCommands
     };
 
     public static CommandSpec Set { get; } = Described(
-        "torc.mcset", BehindValue, ItemOption.Modes | ItemOption.Flags | ItemOption.Ttl | ItemOption.Cas | ItemOption.NewCas | ItemOption.Vivify | ItemOption.Invalidate | ItemOption.WithCas,
+        "torc.mcset", BehindValue,
+        ItemOption.Modes | ItemOption.Flags | ItemOption.Ttl | ItemOption.Cas | ItemOption.NewCas | ItemOption.Vivify
+            | ItemOption.Invalidate | ItemOption.WithCas,
         "key value [ADD | REPLACE | APPEND | PREPEND] [FLAGS flags] [TTL time] [CAS cas] [NEWCAS cas] [VIVIFY time] [INVALIDATE] [WITHCAS]",
         "Implements memcached's storage commands. Returns 0 or the item on success, 1 if the mode forbids the write, 2 "
             + "if the CAS value differs, and 3 if there is no item to compare with.") with
     {
-        KindFor = static arguments => ItemOptions.Of(arguments, BehindValue).Has(ItemOption.Modes | ItemOption.Cas) ? CommandKind.ReadModifyWrite : CommandKind.Write,
+        KindFor = static arguments => ItemOptions.Of(arguments, BehindValue).Has(ItemOption.Modes | ItemOption.Cas)
+            ? CommandKind.ReadModifyWrite
+            : CommandKind.Write,
         OnWrite = ItemChanges.OnSet,
         KeyUses = ["RW update"],
     };
@@ -85,12 +91,14 @@ internal static class ItemCommands
 
     public static IEnumerable<CommandSpec> Specs => [Get, Peek, Set, Touch, Increment, Delete];
 
-    /// <summary>Answers with the live string in a row. False, with the error written: it is too long for that.</summary>
-    /// <param name="row">That has it.</param>
-    /// <param name="item">What is told of it.</param>
-    /// <param name="options">Of the call.</param>
-    /// <param name="request">The call.</param>
-    /// <param name="reply">Gets the answer.</param>
+    /// <summary>
+    /// Replies with a live item. Writes an error and returns false if its value is too large to return.
+    /// </summary>
+    /// <param name="row">The row that holds the item.</param>
+    /// <param name="item">The item's metadata for the reply.</param>
+    /// <param name="options">The command's options.</param>
+    /// <param name="request">The client's request.</param>
+    /// <param name="reply">The reply buffer.</param>
     public static bool TryAnswer(in RowView row, in ItemReply item, in ItemOptions options, Request request, ByteWriter reply)
     {
         bool withValue = options.Has(ItemOption.WithValue);
