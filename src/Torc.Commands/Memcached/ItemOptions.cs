@@ -4,7 +4,11 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Memcached;
 
-/// <summary>The options of <see cref="ItemCommands"/>. Each command takes some of them.</summary>
+/// <summary>
+/// The options of <see cref="ItemCommands"/>, each of which accepts a subset. A member's name in uppercase is its
+/// keyword. Vivify (create on a miss) and Recache (refresh before expiry) are memcached's meta flags N and R, and Claim
+/// asks to be the one client that refreshes the item.
+/// </summary>
 [Flags]
 internal enum ItemOption
 {
@@ -32,15 +36,17 @@ internal enum ItemOption
     Modes = Add | Replace | Append | Prepend,
 }
 
-/// <summary>The options of one call. A number that was not given is 0.</summary>
+/// <summary>The parsed options of a memcached item command. Numeric options default to 0.</summary>
 internal struct ItemOptions
 {
-    /// <summary>A greater time is a Unix time, as in memcached.</summary>
+    /// <summary>As in memcached, an expiry time above 30 days is an absolute Unix time.</summary>
     private const long RelativeSecondsMax = 30 * 24 * 60 * 60;
 
-    /// <summary>By the number of the option's bit.</summary>
+    /// <summary>The keyword of each option, indexed by its bit position.</summary>
     private static readonly byte[][] Words =
-        [.. Enumerable.Range(0, int.Log2((int)ItemOption.Claim) + 1).Select(static bit => System.Text.Encoding.ASCII.GetBytes(((ItemOption)(1 << bit)).ToString().ToUpperInvariant()))];
+        [.. Enumerable.Range(0, int.Log2((int)ItemOption.Claim) + 1)
+            .Select(static bit =>
+            System.Text.Encoding.ASCII.GetBytes(((ItemOption)(1 << bit)).ToString().ToUpperInvariant()))];
 
     public ItemOption Given;
     public long Ttl, Vivify, Recache;
@@ -49,10 +55,10 @@ internal struct ItemOptions
 
     public static ReadOnlySpan<byte> WordOf(ItemOption option) => Words[int.Log2((int)option)];
 
-    /// <summary>Any of these.</summary>
+    /// <summary>Returns whether any of the options was given.</summary>
     public readonly bool Has(ItemOption options) => (Given & options) != 0;
 
-    /// <summary>Unix milliseconds for a time as memcached has it; 0: never.</summary>
+    /// <summary>Converts a memcached expiry time to Unix milliseconds. Returns 0 for no expiry.</summary>
     public static long DeadlineOf(long time, Instant now) => time switch
     {
         0 => 0,
@@ -61,7 +67,7 @@ internal struct ItemOptions
         _ => time * 1000,
     };
 
-    /// <summary>Of a call whose arguments were checked.</summary>
+    /// <summary>Parses arguments that have already been validated.</summary>
     public static ItemOptions Of(CommandBuffer arguments, int first)
     {
         TryParse(arguments, first, out ItemOptions options);

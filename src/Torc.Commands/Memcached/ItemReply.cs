@@ -6,26 +6,37 @@ namespace Torc.Commands.Memcached;
 /// <summary>The outcome of an item command. Clients see these numbers.</summary>
 internal enum ItemOutcome { Done = 0, NotStored = 1, Exists = 2, NotFound = 3 }
 
-/// <summary>What a reply says of an item beside its numbers. Clients see the numbers; the first two are <see cref="Torc.Core.Cells.ItemMarks"/>.</summary>
+/// <summary>
+/// The status flags in an item's reply. Clients see these values, and Stale and Claimed match
+/// <see cref="Torc.Core.Cells.ItemMarks"/>. Claimed means that another client is refreshing the item, Won that this
+/// client should refresh it, and Used that it has been fetched before.
+/// </summary>
 [Flags]
 internal enum ItemState { None = 0, Stale = 1, Claimed = 2, Won = 4, Used = 8 }
 
 /// <summary>
-/// The reply of an <see cref="ItemCommands"/> call: its outcome as an integer, or the item as an array of these six integers, and perhaps its value.
+/// The reply to one of the <see cref="ItemCommands"/>. It is either an integer outcome, or an array of these six
+/// integers, optionally followed by the value.
 /// </summary>
-/// <param name="Flags">The client's own number.</param>
-/// <param name="Cas">May be 0 unless it was asked for. Sent as the signed integer of the same bits.</param>
-/// <param name="TtlSeconds">-1: it does not expire.</param>
-/// <param name="Bytes">Of the value.</param>
-/// <param name="State">See there.</param>
-/// <param name="IdleSeconds">Since it was used or written; only told by the command that does not use it.</param>
+/// <param name="Flags">The opaque flags that the client stored with the item.</param>
+/// <param name="Cas">
+/// The CAS token, which may be 0 unless it was requested. It is sent as a signed integer with the same bits.
+/// </param>
+/// <param name="TtlSeconds">The remaining time to live, or -1 if the item does not expire.</param>
+/// <param name="Bytes">The length of the value.</param>
+/// <param name="State">The item's status flags.</param>
+/// <param name="IdleSeconds">
+/// The time since the last read or write. Only the peek command, which does not count as an access, reports it.
+/// </param>
 internal readonly record struct ItemReply(uint Flags, ulong Cas, long TtlSeconds, int Bytes, ItemState State, long IdleSeconds = 0)
 {
     private const int Numbers = 6;
 
     public static long TtlOf(long deadlineMs, Instant now) => deadlineMs == 0 ? -1 : Math.Max(0, deadlineMs - now.WallMs + 999) / 1000;
 
-    /// <summary>The value is to follow as a string when <paramref name="withValue"/>.</summary>
+    /// <summary>
+    /// Writes the reply. If <paramref name="withValue"/> is true, the caller must append the value as a bulk string.
+    /// </summary>
     public void Write(ByteWriter to, bool withValue)
     {
         to.ArrayHeader(withValue ? Numbers + 1 : Numbers);
@@ -37,7 +48,9 @@ internal readonly record struct ItemReply(uint Flags, ulong Cas, long TtlSeconds
         to.Integer(IdleSeconds);
     }
 
-    /// <summary>Takes a reply that is no error. Item and value are empty when it has none.</summary>
+    /// <summary>
+    /// Parses a reply that is not an error. The item and the value are empty if the reply omits them.
+    /// </summary>
     public static ItemOutcome Read(scoped ref ReplyReader reply, out ItemReply item, out ReadOnlySpan<byte> value)
     {
         item = default;

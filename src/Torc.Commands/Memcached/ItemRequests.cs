@@ -5,12 +5,15 @@ namespace Torc.Commands.Memcached;
 /// <summary>Maps a memcached request to one of the <see cref="ItemCommands"/> and to the format of its reply.</summary>
 internal static class ItemRequests
 {
-    /// <summary>It is a read that changes the item, or may.</summary>
+    /// <summary>Returns whether a read may also modify the item.</summary>
     public static bool Touches(MemcachedRequest request) => request.Ttl is not null || request.VivifyTtl is not null || request.RecacheTtl is not null;
 
-    /// <param name="request">About one key.</param>
-    /// <param name="draft">Gets the command.</param>
-    /// <param name="isWhole">False: no value and no options. Who has not logged in may send short commands only, and they are refused anyway.</param>
+    /// <param name="request">A single-key request.</param>
+    /// <param name="draft">Receives the command.</param>
+    /// <param name="isWhole">
+    /// If false, the value and the options are omitted, because an unauthenticated client may send only short commands,
+    /// and the command will be refused anyway.
+    /// </param>
     public static ReplyForm Write(MemcachedRequest request, CommandDraft draft, bool isWhole)
     {
         switch (request.Verb)
@@ -37,7 +40,9 @@ internal static class ItemRequests
                 draft.Begin(Touches(request) ? ItemCommands.Touch : request.IsPassive ? ItemCommands.Peek : ItemCommands.Get, request.Key);
                 if (isWhole)
                     AddRead(request, draft);
-                return request.Verb == MemcachedVerb.Touch ? ReplyForm.Touched : request.IsMeta ? ReplyForm.MetaGet : request.WantsCas ? ReplyForm.ValueWithCas : ReplyForm.Value;
+                return request.Verb == MemcachedVerb.Touch ? ReplyForm.Touched
+                    : request.IsMeta ? ReplyForm.MetaGet
+                    : request.WantsCas ? ReplyForm.ValueWithCas : ReplyForm.Value;
         }
     }
 

@@ -10,7 +10,10 @@ internal static class MemcachedReplies
 {
     private const int NumberBytesMax = 20;
 
-    /// <summary>An error of a command. One that memcached has no words for keeps its text, whose first word docs/reference/errors.md explains.</summary>
+    /// <summary>
+    /// Translates a command's error. An error without a memcached equivalent keeps its text, which begins with a code
+    /// from docs/reference/errors.md.
+    /// </summary>
     public static void WriteError(ByteWriter to, ReadOnlySpan<byte> error, bool isLogin)
     {
         string text = Encoding.UTF8.GetString(error);
@@ -39,12 +42,14 @@ internal static class MemcachedReplies
         to.Write("\r\n"u8);
     }
 
-    /// <param name="to">The client.</param>
-    /// <param name="pending">The request.</param>
-    /// <param name="note">The key; of a meta command <see cref="MemcachedRequest.Returned"/>.</param>
-    /// <param name="outcome">Of the command.</param>
-    /// <param name="item">Empty unless the command told of it.</param>
-    /// <param name="value">The same.</param>
+    /// <param name="to">The client's output buffer.</param>
+    /// <param name="pending">The request that is being answered.</param>
+    /// <param name="note">
+    /// The text to echo from the request: its key, or <see cref="MemcachedRequest.Returned"/> for a meta command.
+    /// </param>
+    /// <param name="outcome">The command's outcome.</param>
+    /// <param name="item">The item's metadata, or empty if the command did not return it.</param>
+    /// <param name="value">The item's value, or empty if the command did not return it.</param>
     public static void Write(ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> note, ItemOutcome outcome, in ItemReply item, ReadOnlySpan<byte> value)
     {
         if (pending.Form >= ReplyForm.MetaGet)
@@ -92,8 +97,13 @@ internal static class MemcachedReplies
         to.Write("\r\n"u8);
     }
 
-    /// <summary>The flag q hides what is expected: a miss of <c>mg</c>, and that any other command was done.</summary>
-    private static void WriteMeta(ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> returned, ItemOutcome outcome, in ItemReply item, ReadOnlySpan<byte> value)
+    /// <summary>
+    /// Writes the reply to a meta command. The q (quiet) flag suppresses the usual outcome, which is a miss for
+    /// <c>mg</c> and success for the other commands.
+    /// </summary>
+    private static void WriteMeta(
+        ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> returned, ItemOutcome outcome,
+        in ItemReply item, ReadOnlySpan<byte> value)
     {
         bool isGet = pending.Form == ReplyForm.MetaGet, isDone = outcome == ItemOutcome.Done;
         bool hasValue = isDone && pending.WantsValue && pending.Form is ReplyForm.MetaGet or ReplyForm.MetaCount;
@@ -127,7 +137,14 @@ internal static class MemcachedReplies
         else if (flag[0] == 'c')
             WriteNumber(to, flag, item.Cas);
         else
-            WriteNumber(to, flag, (char)flag[0] switch { 'f' => item.Flags, 's' => item.Bytes, 't' => item.TtlSeconds, 'l' => item.IdleSeconds, _ => (item.State & ItemState.Used) != 0 ? 1 : 0 });
+            WriteNumber(to, flag, (char)flag[0] switch
+            {
+                'f' => item.Flags,
+                's' => item.Bytes,
+                't' => item.TtlSeconds,
+                'l' => item.IdleSeconds,
+                _ => (item.State & ItemState.Used) != 0 ? 1 : 0
+            });
     }
 
     private static void WriteLine(ByteWriter to, ReadOnlySpan<byte> line)

@@ -1,7 +1,8 @@
-// A memcached client's connection without its socket, in front of an ordinary Session.
+// Adapts a memcached connection to an ordinary Session. The host owns the socket.
 //
-// Each request that touches data or tells of the node becomes a command of that session, and its reply is put into memcached's words. So logins, rights, limits, the order of
-// a connection's commands and the statistics are those of every client. A session answers each command once and in order; the queue here says what each answer belongs to.
+// Each request that accesses data or node statistics becomes a command of that session, and its reply is translated
+// back to the memcached protocol. Authentication, permissions, limits, command ordering and statistics therefore work
+// as for any other client. A session answers each command once and in order, so a queue matches replies to requests.
 // Requests that need no command (errors, version, mn) wait in the same queue.
 
 using System.Buffers;
@@ -15,7 +16,7 @@ namespace Torc.Commands.Memcached;
 
 public sealed class MemcachedSession(Session session) : IDisposable
 {
-    /// <summary>Requests under way at once; beyond it, input waits in the socket.</summary>
+    /// <summary>The limit on requests in flight. Further input waits in the socket.</summary>
     private const int PendingMax = 2 * Session.CommandsOutstandingMax;
 
     private const int KeptBytesMax = 64 * 1024;
@@ -25,13 +26,13 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private readonly PendingReplies _pending = new();
     private readonly ByteWriter _output = new(4096);
     private readonly Queue<(byte[] Key, ulong Cas)> _claims = new();
-    private bool _isHalfSent; // the request that was read takes two commands, and the session took only the first
-    private bool _hasListFailed; // an error has ended the reply to a list of keys
+    private bool _isHalfSent; // the current request needs two commands, and only the first has been sent
+    private bool _hasListFailed; // an error has ended the reply to a multi-key get
     private BinaryRequests? _binary;
     private ItemReply? _use;
     private Instant _now;
 
-    /// <summary>As <see cref="Session.TakesCommands"/>.</summary>
+    /// <summary>Whether more input can be accepted now. See <see cref="Session.TakesCommands"/>.</summary>
     public bool TakesCommands => session.TakesCommands && _pending.Count < PendingMax;
 
     public bool TakesManyCommands => session.TakesManyCommands && _pending.Count <= PendingMax / 2;
@@ -40,11 +41,14 @@ public sealed class MemcachedSession(Session session) : IDisposable
 
     private int ItemBytesMax => Math.Min(session.Node.Limits.BulkBytesMax, session.Node.ShortCommandBytes - MemcachedRequest.KeyBytesMax);
 
-    /// <summary>As <see cref="Session.Receive"/>.</summary>
+    /// <summary>
+    /// Parses and dispatches requests, and advances the input past them. See <see cref="Session.Receive"/>.
+    /// </summary>
     public void Receive(ref ReadOnlySequence<byte> input, Instant now)
     {
         _now = now;
-        session.PipelineOrder = PipelineOrder.Key; // its clients spread keys over servers, so they expect no more
+        // Memcached clients spread keys over servers, so they expect only per-key ordering.
+        session.PipelineOrder = PipelineOrder.Key;
         session.Login.Refresh();
         long taken = 0;
         foreach (ReadOnlyMemory<byte> piece in input)
@@ -59,19 +63,27 @@ public sealed class MemcachedSession(Session session) : IDisposable
         input = input.Slice(taken);
     }
 
-    /// <summary>After the session was given replies. It may have dispatched more then.</summary>
+    /// <summary>
+    /// Called after replies were delivered to the session. Translates them, and may dispatch further commands to claim
+    /// stale items.
+    /// </summary>
     public void OnDelivered(Instant now)
     {
         _now = now;
         Translate();
         while (_claims.TryDequeue(out (byte[] Key, ulong Cas) claim))
         {
-            if (TakesCommands && !_isHalfSent) // Otherwise the next reader is told to make the item anew, too.
-                Run(_draft.Begin(ItemCommands.Touch, claim.Key).With(ItemOption.Claim).With<ulong>(ItemOption.Cas, claim.Cas), ReplyForm.NoteAnyway, isQuiet: true, default);
+            // If the claim is skipped, the next reader is also asked to refresh the item.
+            if (TakesCommands && !_isHalfSent)
+                Run(_draft.Begin(ItemCommands.Touch, claim.Key).With(ItemOption.Claim)
+                    .With<ulong>(ItemOption.Cas, claim.Cas),
+                    ReplyForm.NoteAnyway, isQuiet: true, default);
         }
     }
 
-    /// <summary>Bytes for the client, in the place of <see cref="Session.Output"/>. The host sends and clears them.</summary>
+    /// <summary>
+    /// Returns the bytes for the client, which replace <see cref="Session.Output"/>. The host sends and clears them.
+    /// </summary>
     public ByteWriter TakeOutput()
     {
         Translate();
@@ -87,7 +99,10 @@ public sealed class MemcachedSession(Session session) : IDisposable
         _output.Dispose();
     }
 
-    /// <summary>The last byte of a request stays in the input until all its commands are sent: the host comes back only for input that is left.</summary>
+    /// <summary>
+    /// Reads and dispatches one request. Its last byte stays in the input until all its commands are sent, because the
+    /// host calls again only if input remains.
+    /// </summary>
     private void TakeRequest(ref ReadOnlySpan<byte> input)
     {
         ReadOnlySpan<byte> before = input;
@@ -124,7 +139,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
                 LogIn(request);
                 break;
             case MemcachedVerb.StoreTooLarge when request is { Mode: MemcachedMode.Set, Cas: null }:
-                // As in memcached: a value that its client meant to replace must not go on being served.
+                // As in memcached, delete the old value, so that it is not served after a failed overwrite.
                 Run(_draft.Begin(ItemCommands.Delete, request.Key), ReplyForm.NoteAnyway, isSilent, Line(MemcachedErrors.TooLarge));
                 break;
             case MemcachedVerb.StoreTooLarge or MemcachedVerb.Refused:
@@ -168,7 +183,8 @@ public sealed class MemcachedSession(Session session) : IDisposable
         bool isWhole = IsIn;
         ReplyForm form = ItemRequests.Write(request, _draft, isWhole);
         if (!isWhole)
-            _draft.Add("CUT"u8); // No such option: should the password be taken away just now, what is left of the command must not run.
+            // Add an invalid option, so that the truncated command fails even if authentication has just been disabled.
+            _draft.Add("CUT"u8);
         ReadOnlySpan<byte> note = request.IsMeta ? request.Returned.Written : form is ReplyForm.Value or ReplyForm.ValueWithCas ? request.Key : default;
         _pending.Add(form, request.IsQuiet, note, request.WantsValue, form == ReplyForm.MetaGet && !ItemRequests.Touches(request) ? request.Key : default);
         _draft.Send(session, _now);
@@ -237,7 +253,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
         return reader.Rest;
     }
 
-    /// <summary>Takes the first of the replies, and gives the others.</summary>
+    /// <summary>Translates the first reply, which is an error, and returns the remaining replies.</summary>
     private ReadOnlySpan<byte> TranslateError(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> note)
     {
         ReadOnlySpan<byte> error = ReplyReader.ErrorText(replies);
@@ -252,7 +268,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
         return replies[(error.Length + "-\r\n".Length)..];
     }
 
-    /// <summary>The same for one that is no error.</summary>
+    /// <summary>Translates the first reply, which is not an error, and returns the remaining replies.</summary>
     private ReadOnlySpan<byte> Translate(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> note, ReadOnlySpan<byte> key)
     {
         var reader = new ReplyReader(replies);
@@ -271,8 +287,9 @@ public sealed class MemcachedSession(Session session) : IDisposable
     }
 
     /// <summary>
-    /// What an <c>mg</c> is told of an item. A plain one is a read, and cannot claim a stale item itself: it is told that it has won, and the claim follows.
-    /// Why not a change each time: that would double the cost of every <c>mg</c> for the sake of a rare one.
+    /// Returns the item's state as <c>mg</c> reports it. A plain <c>mg</c> is a read, so it cannot claim the right to
+    /// refresh a stale item. The client gets the W (won) flag anyway, and a separate command records the claim
+    /// afterward. Running every <c>mg</c> as an update would double its cost for the sake of this rare case.
     /// </summary>
     private ItemReply Told(ItemReply item, ReadOnlySpan<byte> keyOfRead)
     {

@@ -9,21 +9,27 @@ namespace Torc.Commands.Memcached;
 /// </summary>
 internal static class MemcachedStats
 {
-    /// <summary>Clients look at it to see which commands there are, and some take nothing but three numbers.</summary>
+    /// <summary>
+    /// The memcached version that Torc reports. Clients use it to detect which commands exist, and some accept only the
+    /// form major.minor.patch.
+    /// </summary>
     public const string Version = "1.6.18";
 
     private static readonly (string Stat, string Info)[] General =
     [
-        ("pid", "process_id"), ("uptime", "uptime_in_seconds"), ("pointer_size", "arch_bits"), ("rusage_user", "used_cpu_user"), ("rusage_system", "used_cpu_sys"),
-        ("max_connections", "maxclients"), ("curr_connections", "connected_clients"), ("total_connections", "total_connections_received"), ("rejected_connections", "rejected_connections"),
+        ("pid", "process_id"), ("uptime", "uptime_in_seconds"), ("pointer_size", "arch_bits"),
+        ("rusage_user", "used_cpu_user"), ("rusage_system", "used_cpu_sys"),
+        ("max_connections", "maxclients"), ("curr_connections", "connected_clients"),
+        ("total_connections", "total_connections_received"), ("rejected_connections", "rejected_connections"),
         ("get_hits", "keyspace_hits"), ("get_misses", "keyspace_misses"), ("bytes_read", "total_net_input_bytes"), ("bytes_written", "total_net_output_bytes"),
-        ("limit_maxbytes", "maxmemory"), ("threads", "torc_cores"), ("bytes", "used_memory_dataset"), ("curr_items", "torc_live_keys_here"), ("reclaimed", "expired_keys"), ("evictions", "evicted_keys"),
+        ("limit_maxbytes", "maxmemory"), ("threads", "torc_cores"), ("bytes", "used_memory_dataset"),
+        ("curr_items", "torc_live_keys_here"), ("reclaimed", "expired_keys"), ("evictions", "evicted_keys"),
         ("torc_version", "torc_version"),
     ];
 
     private static readonly (string Stat, string Info)[] Settings = [("maxbytes", "maxmemory"), ("maxconns", "maxclients")];
 
-    /// <summary>Drafts the command for a group of statistics; null if the group needs no command.</summary>
+    /// <summary>Builds the command for a group of statistics. Returns null if the group needs no command.</summary>
     public static ReplyForm? Draft(ReadOnlySpan<byte> group, CommandDraft draft)
     {
         if (group.IsEmpty || group.SequenceEqual("settings"u8))
@@ -73,7 +79,7 @@ internal static class MemcachedStats
         void Add(string stat, object value) =>
             stats.Add((stat, Convert.ToString(value, CultureInfo.InvariantCulture)!));
 
-        // Of a command's line the first: its calls.
+        // For a cmdstat line such as "calls=3,usec=10", this returns the number of calls.
         long Number(string name) => long.Parse(figures.GetValueOrDefault(name, "0").Split(',')[0].Split('=')[^1], CultureInfo.InvariantCulture);
     }
 }

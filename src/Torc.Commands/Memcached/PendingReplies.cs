@@ -5,19 +5,23 @@ namespace Torc.Commands.Memcached;
 /// <summary>The format in which a command's reply is sent to a memcached client.</summary>
 internal enum ReplyForm : byte
 {
-    /// <summary>No command was run: the note is the reply.</summary>
+    /// <summary>No command was run. The reply is the literal text that was queued with the request.</summary>
     Note,
 
-    /// <summary>The same at the end of a list of keys, unless an error has ended that.</summary>
+    /// <summary>
+    /// The literal that ends the reply to a multi-key get. It is omitted if an error has already ended that reply.
+    /// </summary>
     EndOfKeys,
 
-    /// <summary>The note, or the command's error.</summary>
+    /// <summary>The queued literal if the command succeeds, and otherwise its error.</summary>
     NoteUnlessError,
 
-    /// <summary>The note, whatever the command says.</summary>
+    /// <summary>The queued literal, regardless of the command's result.</summary>
     NoteAnyway,
 
-    /// <summary>Nothing is sent. The next reply tells whether and when the item was used.</summary>
+    /// <summary>
+    /// Nothing is sent. The result says whether and when the item was accessed, which the next reply includes.
+    /// </summary>
     Use,
 
     Login,
@@ -36,20 +40,27 @@ internal enum ReplyForm : byte
 }
 
 /// <summary>A request whose reply has not been written.</summary>
-/// <param name="Form">Of the reply.</param>
-/// <param name="IsQuiet"><c>noreply</c>, or the flag q.</param>
-/// <param name="WantsValue">The flag v.</param>
-/// <param name="NoteBytes">Of what the reply repeats of the request, or of all of it.</param>
-/// <param name="KeyBytes">Of the key, if the reply needs it or may lead to another command.</param>
-/// <param name="Binary">Null in the text and meta protocols.</param>
+/// <param name="Form">The format of the reply.</param>
+/// <param name="IsQuiet">Whether the request has <c>noreply</c> or the meta flag q.</param>
+/// <param name="WantsValue">Whether the request has the meta flag v.</param>
+/// <param name="NoteBytes">
+/// The length of the queued literal, which is either the entire reply or the text that it echoes from the request.
+/// </param>
+/// <param name="KeyBytes">
+/// The length of the key, which is queued only if the reply or a follow-up command needs it.
+/// </param>
+/// <param name="Binary">The binary protocol request, or null in the text and meta protocols.</param>
 internal readonly record struct PendingReply(
     ReplyForm Form, bool IsQuiet, bool WantsValue, int NoteBytes, int KeyBytes, BinaryCall? Binary)
 {
-    /// <summary>It waits for the reply of a command.</summary>
+    /// <summary>Whether the request waits for the reply to a command.</summary>
     public bool HasCommand => Form > ReplyForm.EndOfKeys;
 }
 
-/// <summary>The requests of a connection whose replies have not been written, in order. Their bytes lie in one buffer, so that none takes an allocation.</summary>
+/// <summary>
+/// The queue of a connection's unanswered requests. Their literals and keys share one buffer, to avoid an allocation
+/// per request.
+/// </summary>
 internal sealed class PendingReplies : IDisposable
 {
     private const int KeptBytesMax = 4096;
@@ -69,7 +80,7 @@ internal sealed class PendingReplies : IDisposable
         _bytes.Write(key);
     }
 
-    /// <summary>The spans end with the next change.</summary>
+    /// <summary>Gets the oldest request. The spans are valid until the queue is modified.</summary>
     public bool TryPeek(out PendingReply first, out ReadOnlySpan<byte> note, out ReadOnlySpan<byte> key)
     {
         bool isThere = _queue.TryPeek(out first);

@@ -7,7 +7,9 @@ public interface IExportWriter : IDisposable
 {
     void WriteKey(int database, SavedValue value);
 
-    /// <summary>Writes a value piece by piece. Returns false, and reads nothing, if it needs the value whole.</summary>
+    /// <summary>
+    /// Writes a value piece by piece. Returns false, and reads nothing, if the format needs the entire value at once.
+    /// </summary>
     /// <param name="database">The key's database.</param>
     /// <param name="start">The key, with the first piece of its value, which contains the whole header.</param>
     /// <param name="rest">The other pieces.</param>

@@ -12,8 +12,8 @@ public interface ITransferRunner
     void ExpectSnapshot(Session session);
 
     /// <summary>
-    /// Starts a transfer, and later calls <paramref name="answer"/> as the session's owner. Returns an error instead
-    /// if the transfer cannot start.
+    /// Starts a transfer, and later calls <paramref name="answer"/> on the thread that owns the session. Returns an
+    /// error instead if the transfer cannot start.
     /// </summary>
     /// <param name="session">The caller.</param>
     /// <param name="migration">The arguments of MIGRATE, or null for SYNC.</param>

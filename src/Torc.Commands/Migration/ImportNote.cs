@@ -1,6 +1,9 @@
 namespace Torc.Commands.Migration;
 
-/// <summary>The string in the system database that is not empty while an import may hold expiry times.</summary>
+/// <summary>
+/// Names the key in the system database that marks an unfinished import. While its value is not empty, expiry times may
+/// still be postponed by <see cref="HeldExpiry"/>.
+/// </summary>
 public static class ImportNote
 {
     public static ReadOnlySpan<byte> Key => "import"u8;

@@ -140,7 +140,10 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
         return name.SequenceEqual("lua"u8) ? new ScriptRecord(value) : null;
     }
 
-    /// <summary>A module that is loaded but unused saves only counts, so only strings deserve a warning.</summary>
+    /// <summary>
+    /// Skips a module's global data. Warns only if it contains strings, because an unused module saves nothing but
+    /// counts.
+    /// </summary>
     private WarningRecord? ReadModuleData()
     {
         string module = ModuleType.NameOf(_scanner.ReadNumber());
@@ -190,7 +193,8 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
         _payload.Clear();
         if (!_isValkey && type is DumpType.ValkeyHashWithDeadlines or DumpType.PreviewListPackHashWithDeadlines)
         {
-            // Previews of Redis 7.4 saved absolute deadlines. The released form counts them from 1 at a given time.
+            // Previews of Redis 7.4 saved absolute expiry times. The released format saves (time - base + 1), so a base
+            // of 1 converts between them.
             DumpType released = type == DumpType.PreviewListPackHashWithDeadlines
                 ? DumpType.ListPackHashWithDeadlines
                 : DumpType.HashWithDeadlines;

@@ -11,10 +11,12 @@ internal sealed class RdbScanner(SourceInput input)
 {
     private const int StreamIdBytes = 16;
 
-    /// <summary>This length of a score and the two above it stand for NaN and the infinities.</summary>
+    /// <summary>
+    /// In the old sorted set encoding, the score lengths 253 to 255 stand for NaN and the infinities.
+    /// </summary>
     private const byte FirstSpecialScore = 253;
 
-    private long _savedBytes; // by compression
+    private long _savedBytes; // the bytes that compression has saved so far
 
     private enum ModuleItem : ulong
     {
@@ -49,7 +51,10 @@ internal sealed class RdbScanner(SourceInput input)
             ReadNumber();
     }
 
-    /// <summary>Skips a hash with field TTLs that does not begin with its earliest deadline.</summary>
+    /// <summary>
+    /// Skips a hash with field TTLs in the format of the Redis 7.4 previews, which lacks the leading minimum expiry
+    /// time.
+    /// </summary>
     public void SkipPreviewHash(DumpType releasedType)
     {
         if (releasedType == DumpType.HashWithDeadlines)
@@ -136,7 +141,7 @@ internal sealed class RdbScanner(SourceInput input)
             input.Take(length);
     }
 
-    /// <summary>Skips everything after a stream's blocks. <see cref="StreamDump"/> draws this format.</summary>
+    /// <summary>Skips everything after a stream's blocks. <see cref="StreamDump"/> documents this format.</summary>
     public void SkipStreamEnd(DumpType type)
     {
         SkipNumbers(type == DumpType.OldStream ? 3 : 8);

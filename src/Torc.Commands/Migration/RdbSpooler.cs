@@ -18,12 +18,15 @@ namespace Torc.Commands.Migration;
 internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOptions options, Action release)
     : IDisposable
 {
-    private readonly List<(Range Bytes, ulong Elements)> _batches = []; // within the retained input
+    private readonly List<(Range Bytes, ulong Elements)> _batches = []; // ranges of the retained input
     private DumpType _type;
     private ulong _left;
     private Stream? _file;
 
-    /// <summary>Redis uses its other encodings for short values, and a hash with field TTLs cannot be paged.</summary>
+    /// <summary>
+    /// Returns the kind of a collection that can be spooled, or None. Redis uses its other encodings only for short
+    /// values, and a hash with field TTLs cannot be paged to disk.
+    /// </summary>
     public static RowKind KindOf(DumpType type) => type switch
     {
         DumpType.List or DumpType.ZipLists or DumpType.ListPacks => RowKind.List,

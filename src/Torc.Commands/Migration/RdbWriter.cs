@@ -98,7 +98,10 @@ public sealed class RdbWriter : IExportWriter
         _value.Dispose();
     }
 
-    /// <summary>Redis 7.0 and 8.8 disagree on how a listpack item of these lengths ends. No form suits both.</summary>
+    /// <summary>
+    /// Returns whether a field has one of the lengths for which Redis 7.0 and 8.8 encode the end of a listpack item
+    /// differently. No encoding suits both.
+    /// </summary>
     private static bool HasBoundaryLength(StreamView stream)
     {
         for (StreamEntries entries = stream.Entries(StreamId.Zero, StreamId.Max); entries.MoveNext();)
@@ -129,7 +132,9 @@ public sealed class RdbWriter : IExportWriter
         }
     }
 
-    /// <summary>Writes the whole elements at the start of some bytes, and returns their length.</summary>
+    /// <summary>
+    /// Writes the complete elements at the start of the bytes, and returns the number of bytes consumed.
+    /// </summary>
     private int WriteElements(RowKind kind, ReadOnlySpan<byte> packed)
     {
         int used = 0;

@@ -31,7 +31,7 @@ public sealed class SourceInput(Stream stream)
     /// <summary>Returns the next byte without consuming it, or -1 at the end.</summary>
     public int Peek() => HasBufferedBytes || TryFill() ? _buffer[_next] : -1;
 
-    /// <summary>The result is valid until the next read.</summary>
+    /// <summary>Consumes and returns the next bytes. The result is valid until the next read.</summary>
     public ReadOnlySpan<byte> Take(ulong count)
     {
         if (count >= (ulong)(RecordBytesMax - Retained.Length))
@@ -46,7 +46,10 @@ public sealed class SourceInput(Stream stream)
         return _buffer.AsSpan(_next - (int)count, (int)count);
     }
 
-    /// <summary>Releases everything before it, and waits for at least one byte. Valid until the next read.</summary>
+    /// <summary>
+    /// Releases the retained bytes, and returns the available ones, waiting for at least one. The result is valid until
+    /// the next read.
+    /// </summary>
     public ReadOnlySpan<byte> TakeAvailable(long countMax)
     {
         Release();

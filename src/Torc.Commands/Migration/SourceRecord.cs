@@ -5,7 +5,7 @@ namespace Torc.Commands.Migration;
 /// <summary>One item of a file or a server that is being imported.</summary>
 public abstract record SourceRecord;
 
-/// <param name="Database">The number in the source, which may have more databases than Torc.</param>
+/// <param name="Database">The database number in the source, which may have more databases than Torc.</param>
 /// <param name="Value">The key with its value in Torc's stored form.</param>
 public sealed record KeyRecord(long Database, SavedValue Value) : SourceRecord;
 
@@ -23,5 +23,5 @@ public sealed record ScriptRecord(byte[] Code) : SourceRecord;
 /// <summary>A write command from an append-only file.</summary>
 public sealed record CommandRecord(byte[][] Arguments) : SourceRecord;
 
-/// <summary>Something other than a key is left out, which the operator has to know.</summary>
+/// <summary>Warns the operator that data other than a key was not imported.</summary>
 public sealed record WarningRecord(string Text) : SourceRecord;

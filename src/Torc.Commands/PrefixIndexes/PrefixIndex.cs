@@ -7,8 +7,8 @@ using Torc.Storage;
 namespace Torc.Commands.PrefixIndexes;
 
 /// <summary>
-/// A subset of a shard's keys, indexed by name, with a change marker for each. One scan over the rows builds it, and it
-/// tracks every write from the start of that scan.
+/// An in-memory index of a shard's keys that have a given prefix, with a fingerprint of each key to detect changes. One
+/// scan over the rows builds it, and it tracks every write from the start of that scan.
 /// </summary>
 internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope subject)
 {
@@ -21,20 +21,23 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
 
     public long UsedMicros { get; set; }
 
-    /// <summary>Why it was given up, as the text of an error; null while it is kept.</summary>
+    /// <summary>The error that explains why the index was abandoned, or null while it is maintained.</summary>
     public string? GivenUp { get; private set; }
 
     public long Keys => _parts.Sum(static part => (long)(part?.Count ?? 0));
 
     private IEnumerable<ushort> Partitions => shard.Node.AllPartitions.Where(partition => shard.IsHere(partition));
 
-    /// <summary>Of a partition of this shard.</summary>
-    public PrefixIndexPartition this[ushort partition] => _parts[partition / shard.ShardCount] ??= new PrefixIndexPartition(shard.Node.Actor.Value, subject.HasHistory);
+    /// <summary>The index of one of this shard's partitions, created on first use.</summary>
+    public PrefixIndexPartition this[ushort partition] => _parts[partition / shard.ShardCount] ??=
+        new PrefixIndexPartition(shard.Node.Actor.Value, subject.HasHistory);
 
-    /// <summary>Sees to it that all parts get ready.</summary>
+    /// <summary>Starts a background scan if some partition is not ready and no scan is running.</summary>
     public void Build()
     {
-        for (int partition = shard.Index; partition < shard.ClusterPartitionCount && GivenUp is null && _build is not { IsOver: false }; partition += shard.ShardCount)
+        for (int partition = shard.Index;
+            partition < shard.ClusterPartitionCount && GivenUp is null && _build is not { IsOver: false };
+            partition += shard.ShardCount)
         {
             if (!this[(ushort)partition].IsReady)
                 _build = new Walk(shard, this).Start();
@@ -47,7 +50,9 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
         Array.Clear(_parts);
     }
 
-    /// <summary>The row of a key that has the prefix, as it is now.</summary>
+    /// <summary>
+    /// Indexes the current row of a key that has the prefix, or defers the key if that needs a disk read.
+    /// </summary>
     public void Take(ushort partition, ReadOnlySpan<byte> key, scoped in RowView row)
     {
         if (!MayNeedDisk(row))
@@ -56,7 +61,7 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             Defer(partition, key);
     }
 
-    /// <summary>The row of a key cannot be looked at now.</summary>
+    /// <summary>Queues a key whose row cannot be read now, so that the background scan loads it.</summary>
     public void Defer(ushort partition, ReadOnlySpan<byte> key)
     {
         this[partition].Unread.Enqueue(key.ToArray());
@@ -66,7 +71,10 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
     private bool MayNeedDisk(scoped in RowView row) =>
         subject.HasNotes && subject.Takes(row.Kind) && (!row.IsLoaded || PagedReader.IsPaged(row));
 
-    /// <summary>A scan must not call the store, so it leaves all paged rows for later.</summary>
+    /// <summary>
+    /// Indexes a row that the scan has found. A scan callback must not reenter the store, so rows that may need the
+    /// disk are deferred.
+    /// </summary>
     private void TakeScanned(ushort partition, ReadOnlySpan<byte> key, scoped in RowView row)
     {
         if (MayNeedDisk(row))
@@ -120,7 +128,7 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             }
         }
 
-        /// <summary>Enters the first of the unread keys, if its row can be read now.</summary>
+        /// <summary>Indexes the first deferred key, if its row can be read now.</summary>
         private PagedRead Load(ushort partition, byte[] name)
         {
             var key = new RecordKey(roster.Keyspace, partition, name);

@@ -4,12 +4,15 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Commands.PrefixIndexes;
 
 /// <summary>
-/// A job that is answered from a prefix index. Replicas are compared by the index's digests, so writes to other keys do
-/// not affect it.
+/// A shard's task in a scatter-gather query that is answered from a prefix index. Replicas are compared by the index's
+/// digests, so writes to other keys do not affect the query.
 /// </summary>
 internal abstract class PrefixIndexJob : ShardJob
 {
-    /// <summary>So often it looks again at once: a small store is walked sooner than the next tick comes.</summary>
+    /// <summary>
+    /// How many times the task polls the index before it starts to wait for timer ticks, because scanning a small store
+    /// takes less than one tick.
+    /// </summary>
     private const int EagerWaitsMax = 1_024;
 
     private readonly Dictionary<ushort, ulong> _digests = [];
@@ -39,7 +42,9 @@ internal abstract class PrefixIndexJob : ShardJob
         }
     }
 
-    /// <summary>For <see cref="ShardJob.Open"/>.</summary>
+    /// <summary>
+    /// Gets or creates the index, from <see cref="ShardJob.Open"/>. Fails the task if there are too many indexes.
+    /// </summary>
     protected bool TryUse(PrefixIndexScope subject)
     {
         _beganMicros = Shard.Now.MonotonicMicros;
@@ -53,7 +58,10 @@ internal abstract class PrefixIndexJob : ShardJob
 
     protected PendingIoWait ForBuild() => _waits++ < EagerWaitsMax ? PendingIoWait.ForOthers : PendingIoWait.Later;
 
-    /// <summary>A partition at the job's time, whose digest is noted. Null: the job has to wait for it, or has failed.</summary>
+    /// <summary>
+    /// Returns a partition's index as of the query's time, and records its digest. Returns null if the index is not
+    /// ready or the task has failed.
+    /// </summary>
     protected PrefixIndexPartition? TryLookAt(ushort partition)
     {
         if (_roster.GivenUp is { } why)

@@ -1,58 +1,66 @@
-// The keys of one partition in a roster.
+// One partition's keys in a prefix index, each with a fingerprint of its row.
 //
-// Invariant: the digest is the sum of the marks of the keys that count. So it names a state by its content, and copies that hold the same writes have the same one, whatever
-// way the writes took. With a history it can tell which keys have changed since a state that it has had, also when another copy told of that state.
+// Invariant: the digest is the sum of the fingerprints of the live keys. It therefore identifies a state by its
+// content, and replicas that hold the same writes have the same digest, however the writes reached them. With history
+// enabled, the index can list the keys that have changed since one of its earlier states, even if the watcher got that
+// state's digest from another replica.
 
 using System.Runtime.InteropServices;
 using Torc.Node.Clients.PubSub;
 
 namespace Torc.Commands.PrefixIndexes;
 
-/// <param name="Mark">0: the key is gone.</param>
-/// <param name="EndMs">When it expires; <see cref="long.MaxValue"/>: never.</param>
-/// <param name="Counts">It is there, and has not expired.</param>
-/// <param name="Step">Of its last change.</param>
+/// <param name="Mark">The row's fingerprint, or 0 if the key was deleted.</param>
+/// <param name="EndMs">The expiry time, or <see cref="long.MaxValue"/> for none.</param>
+/// <param name="Counts">Whether the key exists and has not expired.</param>
+/// <param name="Step">The sequence number of the key's last change.</param>
 internal readonly record struct PrefixIndexEntry(ulong Mark, long EndMs, byte[] Note, bool Counts, long Step);
 
 internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
 {
-    /// <summary>States that are remembered: the last ones that it has had, and the last ones that it has told of. Those outlast a key that changes all the time.</summary>
+    /// <summary>
+    /// The history keeps the most recent states and, separately, the states most recently reported to watchers, so that
+    /// a frequently written key cannot evict the latter.
+    /// </summary>
     private const int StatesMax = 512, ToldMax = 64;
 
-    /// <summary>Deleted keys that are remembered at least.</summary>
+    /// <summary>The minimum number of deleted keys that the history retains.</summary>
     private const int GoneMin = 1_024;
 
     private readonly Dictionary<byte[], PrefixIndexEntry> _entries = new(new NameComparer(seed));
     private readonly Queue<(ulong Digest, long Step)> _states = [], _told = [];
     private ulong _sum;
     private long _step, _oldestStep, _lastToldStep = -1;
-    private long _wallMs, _sinceMs, _untilMs = long.MaxValue; // from one time up to the other the same keys count
+    private long _wallMs, _sinceMs, _untilMs = long.MaxValue; // No key expires between _sinceMs and _untilMs.
     private int _gone;
 
-    /// <summary>All rows were looked at.</summary>
+    /// <summary>Whether the initial scan has visited all rows.</summary>
     public bool IsBuilt { get; set; }
 
-    /// <summary>Times that it was begun anew.</summary>
+    /// <summary>How many times the index has been reset.</summary>
     public int Resets { get; private set; }
 
-    /// <summary>Keys whose rows have to be loaded before they can be entered.</summary>
+    /// <summary>Keys whose rows have to be loaded before they can be indexed.</summary>
     public Queue<byte[]> Unread { get; } = [];
 
-    /// <summary>The last failure to read the first of those keys, with its time.</summary>
+    /// <summary>The last failure to load the first key in <see cref="Unread"/>, with its time.</summary>
     public (string Error, long Micros)? Failure { get; set; }
 
     public bool IsReady => IsBuilt && Unread.Count == 0;
 
-    /// <summary>0 without keys. It is short, since a watcher carries one for each partition.</summary>
+    /// <summary>
+    /// The digest of the live keys, or 0 if there are none. It has only 48 bits, because a watcher carries one for each
+    /// partition.
+    /// </summary>
     public ulong Digest => _sum & Revision.DigestMask;
 
-    /// <summary>Those that are gone included.</summary>
+    /// <summary>The number of entries, including deleted keys.</summary>
     public int Count => _entries.Count;
 
-    /// <summary>In no order.</summary>
+    /// <summary>The live keys, in no particular order.</summary>
     public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> Present => _entries.Where(static entry => entry.Value.Counts);
 
-    /// <param name="mark">0: the key is gone.</param>
+    /// <param name="mark">The row's fingerprint, or 0 if the key was deleted.</param>
     public void Set(ReadOnlySpan<byte> key, ulong mark, long endMs, ReadOnlySpan<byte> note)
     {
         Dictionary<byte[], PrefixIndexEntry>.AlternateLookup<ReadOnlySpan<byte>> byName = _entries.GetAlternateLookup<ReadOnlySpan<byte>>();
@@ -65,7 +73,9 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
             ForgetOlderHalf();
     }
 
-    /// <summary>Any row may look different now: it has to be built again. Keys that are found again count as changed.</summary>
+    /// <summary>
+    /// Forces a rebuild, because any row may have changed. Keys that the rebuild finds count as changed.
+    /// </summary>
     public void Reset()
     {
         foreach (byte[] key in _entries.Keys.ToArray())
@@ -75,7 +85,9 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         Resets++;
     }
 
-    /// <summary>The keys count that have not expired by this time. It may be earlier than the one before.</summary>
+    /// <summary>
+    /// Reevaluates which keys have expired as of the given time, which may be earlier than in the previous call.
+    /// </summary>
     public void MoveTo(long wallMs)
     {
         _wallMs = wallMs;
@@ -89,7 +101,7 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         }
     }
 
-    /// <summary>Somebody is told of the state as it is now: its digest.</summary>
+    /// <summary>Returns the current digest, and remembers that this state was reported to a watcher.</summary>
     public ulong Tell()
     {
         if (_lastToldStep != _step)
@@ -98,7 +110,10 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         return Digest;
     }
 
-    /// <summary>The keys that may differ from an earlier state, in order, and whether each is there. Null: it does not know that state.</summary>
+    /// <summary>
+    /// Returns the sorted keys that may have changed since an earlier state, and whether each exists now. Returns null
+    /// if the state is not in the history.
+    /// </summary>
     public List<(byte[] Key, bool IsThere)>? ChangedSince(ulong digest)
     {
         if (digest == Digest)
@@ -106,12 +121,16 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         long since = digest == 0 ? 0 : _told.Concat(_states).Where(state => state.Digest == digest).Select(static state => state.Step).DefaultIfEmpty(-1).Max();
         if (digest != 0 && since < _oldestStep)
             return null;
-        List<(byte[] Key, bool IsThere)> changed = [.. _entries.Where(entry => digest == 0 ? entry.Value.Counts : entry.Value.Step > since).Select(static entry => (entry.Key, entry.Value.Counts))];
+        List<(byte[] Key, bool IsThere)> changed = [.. _entries
+            .Where(entry => digest == 0 ? entry.Value.Counts : entry.Value.Step > since)
+            .Select(static entry => (entry.Key, entry.Value.Counts))];
         changed.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
         return changed;
     }
 
-    /// <summary>Counts an entry in the place of the one before.</summary>
+    /// <summary>
+    /// Updates the digest and the history for an entry that replaces an old one, and returns the entry to store.
+    /// </summary>
     private PrefixIndexEntry Changed(PrefixIndexEntry old, PrefixIndexEntry entry)
     {
         bool counts = entry.Mark != 0 && entry.EndMs > _wallMs;
@@ -137,7 +156,10 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
 
     private void ForgetOlderHalf()
     {
-        foreach ((byte[] key, PrefixIndexEntry entry) in _entries.Where(static entry => entry.Value.Mark == 0).OrderBy(static entry => entry.Value.Step).Take((_gone + 1) / 2).ToArray())
+        foreach ((byte[] key, PrefixIndexEntry entry) in _entries
+            .Where(static entry => entry.Value.Mark == 0)
+            .OrderBy(static entry => entry.Value.Step)
+            .Take((_gone + 1) / 2).ToArray())
         {
             _entries.Remove(key);
             (_oldestStep, _gone) = (Math.Max(_oldestStep, entry.Step), _gone - 1);

@@ -2,23 +2,27 @@ using Torc.Core.Cells;
 
 namespace Torc.Commands.PrefixIndexes;
 
-/// <summary>Which keys a <see cref="PrefixIndex"/> lists, and what counts as a change of one.</summary>
+/// <summary>Defines which keys a <see cref="PrefixIndex"/> contains, and what counts as a change to a key.</summary>
 internal abstract class PrefixIndexScope
 {
-    /// <summary>All its keys begin so.</summary>
+    /// <summary>The prefix of all indexed keys.</summary>
     public abstract byte[] Prefix { get; }
 
-    /// <summary>It has to know what has changed since an earlier state.</summary>
+    /// <summary>Whether the index must be able to list the changes since an earlier state.</summary>
     public virtual bool HasHistory => false;
 
-    /// <summary>Its notes are in the values: a row in parts has to be loaded.</summary>
+    /// <summary>Whether entries carry a payload taken from the value, which requires loading chunked rows.</summary>
     public virtual bool HasNotes => false;
 
     public virtual bool Takes(RowKind kind) => true;
 
-    /// <summary>What the roster keeps of a row.</summary>
+    /// <summary>Returns the data that the index stores for a row, such as the labels of a time series.</summary>
     public virtual ReadOnlySpan<byte> NoteOf(scoped in RowView row) => default;
 
-    /// <summary>Equal on all copies that have the same of a key. Not 0.</summary>
-    public ulong MarkOf(ReadOnlySpan<byte> key, scoped in RowView row, ReadOnlySpan<byte> note) => Math.Max(StableHash.Hash64(key, HasNotes ? StableHash.Hash64(note) : row.Digest), 1);
+    /// <summary>
+    /// Returns a nonzero hash that is equal on all replicas that have the same payload or, without payloads, the same
+    /// row.
+    /// </summary>
+    public ulong MarkOf(ReadOnlySpan<byte> key, scoped in RowView row, ReadOnlySpan<byte> note) =>
+        Math.Max(StableHash.Hash64(key, HasNotes ? StableHash.Hash64(note) : row.Digest), 1);
 }

@@ -7,7 +7,7 @@ namespace Torc.Commands.PrefixIndexes;
 /// The state that a watcher has seen, as one digest per partition (<see cref="PrefixIndexPartition"/>). It does not
 /// depend on a node or a time. Its text form is URL-safe Base64:
 /// <code>
-///  format u8: 1 | for each partition with keys: varint, partitions since the one before | digest u48 | check u16
+///  format u8: 1 | for each partition with keys: partition number delta varint, digest u48 | checksum u16
 /// </code>
 /// </summary>
 internal sealed class Revision(int partitions)
@@ -24,7 +24,7 @@ internal sealed class Revision(int partitions)
         set => _digests[partition] = value;
     }
 
-    /// <summary>Null: the text is none, or one of a cluster with more partitions.</summary>
+    /// <summary>Returns null if the text is malformed, or comes from a cluster with more partitions.</summary>
     public static Revision? Parse(ReadOnlySpan<byte> text, int partitions)
     {
         byte[] bytes = new byte[Base64Url.GetMaxDecodedLength(text.Length)];

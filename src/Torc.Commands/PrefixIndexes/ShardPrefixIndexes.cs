@@ -1,8 +1,10 @@
-// A shard's rosters: lists of the keys that watchers and queries of series ask about, which spare them a walk over all rows. docs/internals/prefix-watches.md tells the whole.
+// A shard's prefix indexes. They list the keys that prefix watches and time series queries ask about, so that those
+// need not scan all rows. See docs/internals/prefix-watches.md.
 //
-// Invariant: in a part that is ready, a key's entry shows its row. LocalRows, the only door to the rows, tells each change in the step that makes it.
+// Invariant: once a partition's index is ready, each entry reflects its key's current row. All writes go through
+// LocalRows, which reports each change in the step that makes it.
 //
-// Rosters are in memory only. One is made when it is first asked for, and goes when nobody has asked for a while.
+// The indexes exist only in memory. Each is built on first use, and dropped when it has been idle for a while.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
@@ -14,25 +16,37 @@ namespace Torc.Commands.PrefixIndexes;
 
 internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
 {
-    /// <summary>Of one kind of subject. Each write looks at the prefix of each.</summary>
+    /// <summary>
+    /// The maximum number of indexes per type of scope. Every write is compared with the prefix of every index.
+    /// </summary>
     public const int RostersMax = 256;
 
-    /// <summary>Of all together. A key takes some 100 bytes beside its name.</summary>
+    /// <summary>
+    /// The maximum number of keys in all indexes together. A key costs about 100 bytes plus its name.
+    /// </summary>
     public const int KeysMax = 2_000_000;
 
     private const long UnusedMicrosMax = 600_000_000, TendedMicros = 1_000_000;
 
-    /// <summary>So long unused, a roster gives way to a new one. One that was given up is tried again after as long.</summary>
+    /// <summary>
+    /// An index that has been idle this long may be evicted for a new one. An abandoned index may be rebuilt after the
+    /// same time.
+    /// </summary>
     private const long RestedMicros = 60_000_000;
 
     private readonly List<PrefixIndex> _all = [];
     private readonly HashSet<ushort> _damaged = [];
     private long _nextTendedMicros;
 
-    /// <summary>The roster of a subject, which may still be built. Null: there are too many.</summary>
+    /// <summary>
+    /// Gets or creates the index for a scope, which may still be under construction. Returns null if there are too many
+    /// indexes.
+    /// </summary>
     public PrefixIndex? Use(byte keyspace, PrefixIndexScope subject)
     {
-        PrefixIndex? roster = _all.Find(known => known.Keyspace == keyspace && known.Subject.GetType() == subject.GetType() && known.Subject.Prefix.AsSpan().SequenceEqual(subject.Prefix));
+        PrefixIndex? roster = _all.Find(known => known.Keyspace == keyspace
+            && known.Subject.GetType() == subject.GetType()
+            && known.Subject.Prefix.AsSpan().SequenceEqual(subject.Prefix));
         if (roster is null && _all.Count >= RostersMax)
             Drop(RestedMicros);
         if (roster is null && _all.Count(known => known.Subject.GetType() == subject.GetType()) < RostersMax)
@@ -56,10 +70,13 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
         _nextTendedMicros = shard.Deadline(0) + TendedMicros;
         Drop(UnusedMicrosMax);
         while (_all.Sum(static roster => roster.Keys) > KeysMax)
-            _all.MaxBy(static roster => roster.Keys)!.GiveUp($"ERR watched prefixes and series have more than {KeysMax} keys in one shard: watch a longer prefix, or add nodes");
+            _all.MaxBy(static roster => roster.Keys)!.GiveUp($"ERR watched prefixes and series have more than "
+                + $"{KeysMax} keys in one shard: watch a longer prefix, or add nodes");
     }
 
-    /// <summary>A row was stored, joined with its floor; it may be a delete.</summary>
+    /// <summary>
+    /// Updates the indexes after a write. The row already reflects any FLUSHDB, and may be a tombstone.
+    /// </summary>
     public void OnStored(in RecordKey key, in RowView row, bool hasSameContent)
     {
         foreach (PrefixIndex roster in _all)
@@ -73,7 +90,10 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
         }
     }
 
-    /// <summary>A record cannot be read, whose key may not be known. Its entry stays until the copy has caught up.</summary>
+    /// <summary>
+    /// Records that a partition has an unreadable record, whose key may be unknown. The key's entry stays until the
+    /// replica has caught up.
+    /// </summary>
     public void OnDamaged(ushort partition) => _damaged.Add(partition);
 
     public void OnComplete(ushort partition)
@@ -82,9 +102,11 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
             Reset(null, partition);
     }
 
-    /// <summary>Rows of a partition may have changed without being stored.</summary>
-    /// <param name="keyspace">Null: of any.</param>
-    /// <param name="partition">Of this shard.</param>
+    /// <summary>
+    /// Forces a rebuild for a partition whose rows may have changed without a write, for example by a flush.
+    /// </summary>
+    /// <param name="keyspace">The affected keyspace, or null for all.</param>
+    /// <param name="partition">A partition of this shard.</param>
     private void Reset(byte? keyspace, ushort partition)
     {
         foreach (PrefixIndex roster in _all)
@@ -94,7 +116,9 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
         }
     }
 
-    /// <summary>An edit has only the head of its row: the row is where it was just stored.</summary>
+    /// <summary>
+    /// Rereads a row from the store and indexes it, because an edit of a large row carries only the row's header.
+    /// </summary>
     private void TakeStored(PrefixIndex roster, in RecordKey key)
     {
         if (shard.Store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && LocalRows.TryDecode(record, out RowView row))
@@ -105,7 +129,9 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
 
     private void Drop(long unusedMicros)
     {
-        foreach (PrefixIndex unused in _all.FindAll(roster => shard.Now.MonotonicMicros - roster.UsedMicros > (roster.GivenUp is null ? unusedMicros : RestedMicros)))
+        foreach (PrefixIndex unused in _all.FindAll(roster =>
+            shard.Now.MonotonicMicros - roster.UsedMicros
+            > (roster.GivenUp is null ? unusedMicros : RestedMicros)))
         {
             unused.GiveUp("UNAVAILABLE the query took too long; try again");
             _all.Remove(unused);

@@ -1,13 +1,16 @@
 namespace Torc.Commands.PrefixIndexes;
 
-/// <summary>The result of the most recent read of a watched prefix.</summary>
-/// <param name="Name">A hash of prefix, keyspace and level.</param>
-/// <param name="State">A hash of the revision.</param>
-/// <param name="Micros">When the look began.</param>
-/// <param name="RemindedMicros">When all replicas were last asked to keep their rosters.</param>
+/// <summary>The result of the most recent poll of a watched prefix.</summary>
+/// <param name="Name">A hash of the prefix, the database and the consistency level.</param>
+/// <param name="State">A hash of the revision, which identifies the state of the watched keys.</param>
+/// <param name="Micros">When the poll started.</param>
+/// <param name="RemindedMicros">When all replicas were last asked to keep their prefix indexes alive.</param>
 internal sealed record WatchSnapshot(ulong Name, ulong State, long Micros, long RemindedMicros);
 
-/// <summary>Lets the watchers of one prefix at this node share their looks. Any thread may use it. What is lost or overwritten here costs one more look, or delays one until the next is due.</summary>
+/// <summary>
+/// A thread-safe cache that lets this node's watchers of a prefix share their polls. A lost or overwritten entry only
+/// causes an extra poll, or delays a poll by one interval.
+/// </summary>
 internal sealed class WatchSnapshots
 {
     private readonly WatchSnapshot?[] _slots = new WatchSnapshot?[4 * ShardPrefixIndexes.RostersMax];

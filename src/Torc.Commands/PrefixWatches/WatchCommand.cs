@@ -6,8 +6,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.PrefixWatches;
 
 /// <summary>The parsed arguments of TORC.WATCH (docs/guides/application-configuration.md).</summary>
-/// <param name="From">Null: the watcher has nothing yet.</param>
-/// <param name="WaitMs">Null: until something changes.</param>
+/// <param name="From">The revision that the watcher already has, or null to return all keys.</param>
+/// <param name="WaitMs">How long to wait for a change, or null to wait indefinitely.</param>
 internal sealed record WatchCommand(byte[] Prefix, Revision? From, long? WaitMs)
 {
     public static CommandSpec Spec => new()
@@ -27,7 +27,7 @@ internal sealed record WatchCommand(byte[] Prefix, Revision? From, long? WaitMs)
         MakeJob = static () => new WatchJob(),
     };
 
-    /// <summary>Null: see the error.</summary>
+    /// <summary>Returns null, with an error message, if the arguments are invalid.</summary>
     public static WatchCommand? Parse(CommandBuffer arguments, int partitions, out string error)
     {
         var command = new WatchCommand(arguments[1].ToArray(), null, null);

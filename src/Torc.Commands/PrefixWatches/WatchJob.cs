@@ -7,13 +7,13 @@ using Torc.Storage;
 
 namespace Torc.Commands.PrefixWatches;
 
-/// <summary>The options that a watch task carries in its subject field.</summary>
+/// <summary>The options of a TORC.WATCH shard task, which are sent in the task request.</summary>
 [Flags]
 internal enum WatchOptions
 {
     None = 0,
 
-    /// <summary>The revision in the command does not count.</summary>
+    /// <summary>Ignore the command's revision, and return all keys.</summary>
     FromNothing = 1,
     InResp3 = 2,
 }
@@ -30,19 +30,22 @@ internal enum WatchOutcome : byte
 }
 
 /// <summary>
-/// Tells what differs from a revision, in whole partitions.
+/// One shard's task for TORC.WATCH. It returns the changes since a revision, and never splits a partition's changes.
 /// <code>
-///  outcome u8 | for each partition that differs: partition u16 | digest u64 | count u32 | blob of so many changes, in RESP
+///  outcome u8 | for each changed partition: partition u16 | digest u64 | count u32 | blob of the changes, in RESP
 /// </code>
 /// </summary>
 internal sealed class WatchJob : PrefixIndexJob
 {
-    /// <summary>Of a longer value only the type is told.</summary>
+    /// <summary>For a longer value, only the type is returned.</summary>
     public const int ValueBytesMax = 1 << 20;
 
     private const int PartialBytesUsual = 1 << 20, PartitionBytesMax = 32 << 20, KeysInStep = 1_024, BytesInStep = 4 << 20;
 
-    /// <summary>After so long it tells what it has. A look that runs out of time tells nothing, and the next would begin at the same place.</summary>
+    /// <summary>
+    /// After this time, the task returns the changes that it has so far. A task that timed out would return nothing, so
+    /// its retries would make no progress.
+    /// </summary>
     private const int UsualMs = 1_000;
 
     private readonly SortedDictionary<byte[], byte[]> _changes = new(BytesComparer.Instance);
@@ -72,7 +75,7 @@ internal sealed class WatchJob : PrefixIndexJob
         _usualUntilMicros = Shard.Deadline(UsualMs);
         foreach (ushort partition in Partitions)
         {
-            // Keys may change while they are read. So it goes on until the partition is still in the state that it has read last.
+            // Keys may change while they are read, so repeat until the partition's digest matches the state last read.
             ulong had = _from?[partition] ?? 0, told = had;
             for (PrefixIndexPartition? part; (part = TryLookAt(partition)) is null || (part.Digest != told && GoesOn(partial));)
             {
@@ -128,7 +131,10 @@ internal sealed class WatchJob : PrefixIndexJob
         }
     }
 
-    /// <summary>Not null: the row has to be read from disk, or loaded from its parts, first.</summary>
+    /// <summary>
+    /// Adds a key to the changes. Returns the I/O to wait for if its row or its chunks must be loaded first, and
+    /// otherwise null.
+    /// </summary>
     private PendingIoWait? TryRead(ushort partition, byte[] name, bool isThere)
     {
         var key = new RecordKey(Keyspace, partition, name);

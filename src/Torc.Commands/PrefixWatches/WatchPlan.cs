@@ -1,7 +1,9 @@
-// One call of TORC.WATCH. It looks at once, and then again and again until something differs from its revision.
+// Runs one TORC.WATCH call. It polls immediately, and then periodically until the keys differ from the client's
+// revision.
 //
-// Why it looks and is not told: a look compares states, so no lost message, dead node or moved partition can make a watcher miss a value. Watchers of one prefix at one node
-// share their looks, so those cost the same for one watcher as for a thousand.
+// Polling is used instead of push notifications because it compares states, so a lost message, a failed node or a moved
+// partition cannot make a watcher miss a value. A node's watchers of the same prefix share their polls, so a thousand
+// watchers cost as many polls as one.
 
 using Torc.Commands.PrefixIndexes;
 using Torc.Node.Clients.Access;
@@ -18,7 +20,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
 {
     private const int PauseMs = 50, LookTimeoutMs = 10_000;
 
-    /// <summary>So old a look of another watcher may be.</summary>
+    /// <summary>The maximum age at which another watcher's poll is reused.</summary>
     private const long SharedMicros = 50_000;
 
     private const long ReminderMicros = 5_000_000;
@@ -92,7 +94,10 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
             Look(_look.State);
     }
 
-    /// <param name="state">What the watcher has. Others take the look for done meanwhile.</param>
+    /// <param name="state">
+    /// The hash of this watcher's revision. Other watchers with that revision treat the poll as done while it is
+    /// running.
+    /// </param>
     private void Look(ulong state)
     {
         Session.Login.Refresh();
@@ -110,12 +115,20 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         if (reminds)
             RemindReplicas();
         WatchOptions terms = (_isReset ? WatchOptions.FromNothing : 0) | (_context.Call.Protocol == RespProtocol.Resp3 ? WatchOptions.InResp3 : 0);
-        _gather = new ScatterGatherQuery(_context, new GatherOptions(LookTimeoutMs) { Subject = (ulong)terms, TimeLimit = "the first watch of a prefix scans all keys, and the scan continues in the background; try again" }, Take);
+        _gather = new ScatterGatherQuery(_context, new GatherOptions(LookTimeoutMs)
+        {
+            Subject = (ulong)terms,
+            TimeLimit = "the first watch of a prefix scans all keys, and the scan continues in the background; "
+                + "try again"
+        }, Take);
         _gather.Start();
         EndLookIfOver();
     }
 
-    /// <summary>Has every shard keep a roster, and so a history, also where the level asks none: any may have to answer when others die. Nobody waits for that.</summary>
+    /// <summary>
+    /// Asks every shard to maintain a prefix index and its history, even on replicas that the consistency level does
+    /// not read, because they may have to answer when others fail. The replies are ignored.
+    /// </summary>
     private void RemindReplicas()
     {
         ClusterView view = Session.View;
@@ -125,7 +138,12 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
             foreach (ushort node in view.Map!.ReplicasOf(partition))
             {
                 if (view.IsUp(node) && asked.Add((node, partition % (Session.Node.TaskLayouts.ShardsOf(node) ?? Session.Node.Shards.Count))))
-                    TaskCommand.Issue(_context, new TaskRequest(TaskPurpose.Roots, node, [partition]) { Id = Session.NextLockId(), KnownEpoch = view.Map.Epoch, MsLeft = LookTimeoutMs });
+                    TaskCommand.Issue(_context, new TaskRequest(TaskPurpose.Roots, node, [partition])
+                    {
+                        Id = Session.NextLockId(),
+                        KnownEpoch = view.Map.Epoch,
+                        MsLeft = LookTimeoutMs
+                    });
             }
         }
     }

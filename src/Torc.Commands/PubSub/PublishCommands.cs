@@ -17,7 +17,8 @@ internal static class PublishCommands
         {
             Name = "publish", Arity = 3, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Publish(request, TopicKind.Channel),
             Traits = CommandTraits.Propagated,
-            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "2.0.0", Channels = (TopicKind.Channel, AreAll: false),
+            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub",
+            Since = "2.0.0", Channels = (TopicKind.Channel, AreAll: false),
             Complexity = "O(N+M) for N subscribers of the channel and M subscribed patterns",
             Syntax = "channel message",
             Summary = "Sends a message to a channel's subscribers on all nodes, and returns their number.",

@@ -8,7 +8,7 @@ using Torc.Storage;
 
 namespace Torc.Commands.Restore;
 
-/// <summary>From the best to the worst.</summary>
+/// <summary>The state of a replica's validation of an uploaded value, ordered from best to worst.</summary>
 internal enum AuditState : byte
 {
     Passed,
@@ -20,12 +20,13 @@ internal enum AuditState : byte
 }
 
 /// <summary>
-/// One replica's part of a <see cref="PagedLoad"/>. It starts the audit of the value's trees, which outlives the job,
-/// and reports its state. Trees that have passed are leased as complete, so the write of their manifest does not wait.
+/// One replica's task in a <see cref="PagedLoad"/>. It starts the audit (validation) of the uploaded value's trees,
+/// which outlives the task, and reports the audit's state. Trees that pass get a lease, which protects them from
+/// cleanup and marks them as complete, so the write of their manifest does not have to wait.
 /// </summary>
 internal sealed class AuditJob : ShardJob
 {
-    /// <summary>The job waits this long for a result, which also paces a client that repeats the command.</summary>
+    /// <summary>The task waits this long for a result, which also paces a client that repeats the command.</summary>
     private const int WaitMs = 500;
 
     private LargeRow _row = null!;
@@ -69,8 +70,9 @@ internal sealed class AuditJob : ShardJob
     }
 
     /// <summary>
-    /// Reads every node, fetches those that this replica has missed, and then stays for later jobs to find its result.
-    /// A lease alone is no proof, because the same trees may be invalid for another type or with another header.
+    /// Reads every tree node, fetches those that this replica has missed, and then stays alive so that later polls find
+    /// its result. A lease alone is no proof, because the same trees may be invalid for another type or with another
+    /// header.
     /// </summary>
     private sealed class Audit(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
     {
@@ -112,7 +114,7 @@ internal sealed class AuditJob : ShardJob
                 yield break;
             }
             for (long until = Shard.Deadline(ChunkSweep.FormerMs(Shard)); Shard.Now.MonotonicMicros < until;)
-                yield return PendingIoWait.Later; // so that the next job finds the failure
+                yield return PendingIoWait.Later; // stay alive so that the next poll finds the failure
         }
 
         private IEnumerable<PendingIoWait> CheckAll()
@@ -140,7 +142,8 @@ internal sealed class AuditJob : ShardJob
             foreach (PendingIoWait wait in search.Run(keeps: true))
                 yield return wait;
             if (search.FetchedBytes > 0)
-                Shard.Paging.Scrub.Request(owner.Key.Partition); // no manifest may ever refer to those nodes
+                // Schedule a cleanup, in case no manifest ever refers to the fetched nodes.
+                Shard.Paging.Scrub.Request(owner.Key.Partition);
             if (search.HasFailedToKeep || Array.IndexOf(search.Found, null) >= 0)
             {
                 _state = AuditState.Incomplete;

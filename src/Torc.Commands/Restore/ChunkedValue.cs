@@ -4,7 +4,10 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Commands.Restore;
 
-/// <summary>Reassembles a value from its chunks. It owns its row, so it can be used on any single thread.</summary>
+/// <summary>
+/// Reassembles a large value from its chunks and its journal of later edits. It has a private copy of the row, so any
+/// one thread can use it.
+/// </summary>
 internal sealed class ChunkedValue
 {
     private readonly Version _version;
@@ -12,8 +15,10 @@ internal sealed class ChunkedValue
     private readonly Action<ReadOnlySpan<byte>> _take;
     private RowLoader? _loader;
 
-    /// <param name="row">One in parts.</param>
-    /// <param name="take">Gets the value in pieces. Those of a value without a journal are its parts, and nothing is kept of them.</param>
+    /// <param name="row">A chunked row.</param>
+    /// <param name="take">
+    /// Receives the value in pieces. If the value has no journal, its chunks are passed through without buffering.
+    /// </param>
     public ChunkedValue(in RowView row, Action<ReadOnlySpan<byte>> take)
     {
         bool isRow = RowView.TryDecode(row.MaxVersion, row.Encoded, out RowView own);
@@ -23,7 +28,7 @@ internal sealed class ChunkedValue
             take(_row.Header);
     }
 
-    /// <summary>To be taken in this order.</summary>
+    /// <summary>The chunks that the caller must pass to <see cref="Take"/>, in this order.</summary>
     public IEnumerable<ChunkId> Parts => _row.Parts!.All;
 
     private bool HasJournal => _row.Parts!.JournalBytes > 0;
@@ -38,7 +43,7 @@ internal sealed class ChunkedValue
             _take(part);
     }
 
-    /// <summary>False: the parts are not what the row tells of.</summary>
+    /// <summary>Finishes the value. Returns false if the chunks do not match the row's manifest.</summary>
     public bool TryEnd()
     {
         if (!HasJournal)

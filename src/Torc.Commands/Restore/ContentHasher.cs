@@ -9,8 +9,9 @@ namespace Torc.Commands.Restore;
 
 /// <summary>Computes the <see cref="ContentRoot"/> of one key after another. Values may come in pieces.</summary>
 /// <remarks>
-/// A cluster that can page collections may reorder a hash or a set at any time. There, such a value counts as the sum
-/// of the hashes of its elements, unless it has field TTLs. Other clusters may have older nodes, which hash its bytes.
+/// A cluster that can page collections to disk may reorder a hash or a set at any time. In such a cluster, the value is
+/// hashed as the sum of its elements' hashes, unless it has field TTLs. Clusters at a lower level may have older nodes,
+/// so they hash the value's bytes.
 /// </remarks>
 internal sealed class ContentHasher
 {
@@ -29,7 +30,7 @@ internal sealed class ContentHasher
 
     /// <param name="key">The key's name.</param>
     /// <param name="head">Its metadata.</param>
-    /// <param name="level">The level of the cluster whose roots are compared.</param>
+    /// <param name="level">The cluster level (feature version), which selects how hashes and sets are hashed.</param>
     public void Begin(ReadOnlySpan<byte> key, in ValueHead head, int level)
     {
         byte[] encoded = head.Encode();
@@ -80,7 +81,7 @@ internal sealed class ContentHasher
         return new ContentRoot(1, _hash.GetCurrentHashAsUInt128());
     }
 
-    /// <summary>Returns the length of the whole elements.</summary>
+    /// <summary>Hashes the complete elements, and returns the number of bytes consumed.</summary>
     private int AddElements(ReadOnlySpan<byte> packed)
     {
         int used = 0;

@@ -14,7 +14,9 @@ public readonly record struct ContentRoot(long Keys, UInt128 Hash)
     [ThreadStatic]
     private static ContentHasher? _hasher;
 
-    /// <summary>The root of one key in a cluster of some level: see <see cref="ContentHasher"/>.</summary>
+    /// <summary>
+    /// Returns the root of a single key. The hash depends on the cluster level; see <see cref="ContentHasher"/>.
+    /// </summary>
     public static ContentRoot Of(
         ReadOnlySpan<byte> key, in ValueHead head, ReadOnlySpan<byte> value, int level = ClusterLevel.Newest)
     {
@@ -24,7 +26,7 @@ public readonly record struct ContentRoot(long Keys, UInt128 Hash)
         return hasher.End();
     }
 
-    /// <summary>The same for a saved value, which may be paged.</summary>
+    /// <summary>Returns the root of a single saved value, which may have to be read from disk in pieces.</summary>
     public static ContentRoot Of(SavedValue value, int level = ClusterLevel.Newest)
     {
         if (value.Trees is null)
@@ -39,6 +41,6 @@ public readonly record struct ContentRoot(long Keys, UInt128 Hash)
 
     public static ContentRoot operator +(ContentRoot left, ContentRoot right) => new(left.Keys + right.Keys, left.Hash ^ right.Hash);
 
-    /// <summary>32 hexadecimal digits.</summary>
+    /// <summary>The hash as 32 hexadecimal digits.</summary>
     public string HashText => Hash.ToString("x32", CultureInfo.InvariantCulture);
 }

@@ -27,7 +27,7 @@ internal sealed class LongLoad : CommandPlan
     private byte[] _value = [];
     private bool _isRight;
 
-    /// <summary>What the value has in front of the content that parts hold.</summary>
+    /// <summary>The length of the value's header, which precedes the content that is stored in chunks.</summary>
     private int HeaderBytes => ValuePatch.HeaderBytesOf(_head.Kind, _value);
 
     public override void Start(PlanContext context)
@@ -55,7 +55,7 @@ internal sealed class LongLoad : CommandPlan
             context.Finish();
     }
 
-    /// <summary>Yields whenever it has to wait for all that it issued.</summary>
+    /// <summary>The command's steps as a coroutine, which yields to wait for all its outstanding requests.</summary>
     private IEnumerable<bool> Run(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
@@ -76,7 +76,8 @@ internal sealed class LongLoad : CommandPlan
         }
         int partedBytesMax = Math.Min(limits.Chunks.BytesMaxOf(arguments[KeyAt]), _head.Kind == RowKind.String ? RespLimits.RefusedBulkBytesMax : int.MaxValue);
         bool keepsSiblings = context.Session.View.Map!.Keyspaces[context.Call.Keyspace].Policy == KeyspacePolicy.Siblings;
-        bool isInParts = !keepsSiblings && _head.MayBeInParts(_value) && length >= limits.Chunks.BytesMin && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
+        bool isInParts = !keepsSiblings && _head.MayBeInParts(_value) && length >= limits.Chunks.BytesMin
+            && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
         if (!isInParts && length + arguments[KeyAt].Length > limits.RecordBytesMax)
         {
             context.Reply.Error($"ERR a value of {length} bytes is too large for this cluster's segment-bytes; restore "
@@ -96,7 +97,8 @@ internal sealed class LongLoad : CommandPlan
         for (int next = 0, offset = HeaderBytes; next < _parts.Count;)
         {
             for (; next < _parts.Count && context.Outstanding < ChunkCommand.InFlightMax; offset += _parts[next++].Length)
-                ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), arguments[KeyAt], _parts[next], _value.AsSpan(offset, _parts[next].Length));
+                ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), arguments[KeyAt],
+                    _parts[next], _value.AsSpan(offset, _parts[next].Length));
             yield return true;
         }
         context.Issue(isInParts ? OfStub(context) : OfValue(context));

@@ -14,7 +14,9 @@ internal sealed class NodesLoad : CommandPlan
 {
     private const int KeyAt = 2, NodesAt = 3;
 
-    /// <summary>More than for chunks, because nodes are much shorter.</summary>
+    /// <summary>
+    /// The limit on concurrent writes. It is higher than for chunks, because tree nodes are much smaller.
+    /// </summary>
     private const int InFlightMax = 64;
 
     private int _next = NodesAt;

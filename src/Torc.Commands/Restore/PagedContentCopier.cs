@@ -10,8 +10,8 @@ using Torc.Storage;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// Copies the content of one version of a paged row for a job, one piece in each turn. Checkpoints in between do not
-/// matter, because they do not change the bytes.
+/// Copies the content of one version of a paged (disk-backed) row for a shard task, yielding the shard after each
+/// piece. Checkpoints in between do not matter, because they do not change the bytes.
 /// </summary>
 internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version version, long contentLength)
 {
@@ -19,7 +19,7 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
 
     private PageFaults _faults;
 
-    /// <summary>The row has changed, or is unreadable.</summary>
+    /// <summary>Whether the copy failed because the row has changed or is unreadable.</summary>
     public bool HasFailed { get; private set; }
 
     /// <param name="take">Receives each piece, on another thread.</param>
@@ -36,7 +36,9 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
         }
     }
 
-    /// <summary>Returns what to wait for before the next attempt, or null if there is no need for one.</summary>
+    /// <summary>
+    /// Copies one piece. Returns the I/O to wait for before retrying, or null if the copy has succeeded or failed.
+    /// </summary>
     private PendingIoWait? TryCopy(long offset, Span<byte> to)
     {
         Shard shard = job.Shard;

@@ -71,7 +71,10 @@ internal sealed class PagedLoad : CommandPlan
         }
     }
 
-    /// <summary>A replica that does not answer fetches the nodes when it receives the manifest.</summary>
+    /// <summary>
+    /// Collects the replicas' audit results, and acts on the worst. A replica that does not answer is ignored, because
+    /// it fetches the tree nodes when it receives the manifest.
+    /// </summary>
     private void OnAudit(PlanContext context, TaskReply answer)
     {
         if (answer.Status == GatherStatus.Done)

@@ -164,9 +164,13 @@ internal static class RestoreCommands
         TorcNode node = context.Session.Node;
         (string Name, long Value)[] figures =
         [
-            ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount), ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
-            ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)), ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
-            ("record-bytes", node.Shards[0].RecordBytesMax), ("parted-bytes", node.Shards[0].Chunks.BytesMaxOf(default)), ("command-bytes", node.Limits.CommandBytesMax),
+            ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount),
+            ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
+            ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)),
+            ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
+            ("record-bytes", node.Shards[0].RecordBytesMax),
+            ("parted-bytes", node.Shards[0].Chunks.BytesMaxOf(default)),
+            ("command-bytes", node.Limits.CommandBytesMax),
             ("cluster", (long)(map.ClusterId >> 1)),
             ("pages", PagedLoad.CanPage(node.Shards[0], map) ? 1 : 0),
             ("nodes-down", map.Nodes.Count(member => !node.View.IsUp(member.Id))),
@@ -211,7 +215,9 @@ internal static class RestoreCommands
 
     private static bool IsDown(ushort[] replicas, ClusterView view) => replicas.Count(view.IsUp) < Levels.Required(ConsistencyLevel.Quorum, replicas.Length);
 
-    /// <summary>A restore asks before it deletes anything.</summary>
+    /// <summary>
+    /// Returns whether the user may run a command on every key. A restore checks this before it deletes anything.
+    /// </summary>
     private static bool MayRunOnAllKeys(Session session, ReadOnlySpan<byte> command)
     {
         using var words = new CommandBuffer();

@@ -11,12 +11,12 @@ using Torc.Storage;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// Computes the <see cref="ContentRoot"/> of each database on one replica from its records and chunks. It skips keys of
-/// which any part expires by the task's time.
+/// Computes the <see cref="ContentRoot"/> of each database on one replica from its records and chunks. It skips a key
+/// if the key or any of its hash fields expires by the time given in the task.
 /// </summary>
 internal sealed class RootsJob : ShardJob
 {
-    /// <summary>A longer row takes a step of its own.</summary>
+    /// <summary>A longer row is hashed in a separate step, so that the scan does not block the shard.</summary>
     private const int ShortRowBytesMax = 32 << 10;
 
     private const string Unreadable =
@@ -27,7 +27,7 @@ internal sealed class RootsJob : ShardJob
     private byte[] _keyspaces = [];
     private ContentRoot _root;
 
-    /// <summary>Null: they are none.</summary>
+    /// <summary>Parses the database numbers. Returns null if one is invalid or there are too many.</summary>
     public static byte[]? KeyspacesOf(CommandBuffer arguments)
     {
         byte[] keyspaces = new byte[Math.Max(arguments.Count - RootsPlan.KeyspacesAt, 0)];
@@ -70,13 +70,13 @@ internal sealed class RootsJob : ShardJob
         }
     }
 
-    /// <summary>Nobody mends for it.</summary>
+    /// <summary>Lists no keys, because this task never triggers a repair of replicas.</summary>
     public override IEnumerable<PendingIoWait> List(KeyListing keys) => [];
 
     private void Visit(ReadOnlySpan<byte> key, in RowView row)
     {
         if (Shard.View.Map!.Feeds.TryFindStream(Keyspace, key, out _, out _))
-            return; // a restore starts new streams
+            return; // skip the streams of change feeds, which a restore recreates empty
         if (row.Large is not null || row.Length > ShortRowBytesMax)
             _long.Enqueue(key.ToArray());
         else
@@ -126,7 +126,10 @@ internal sealed class RootsJob : ShardJob
         _root += _hasher.End();
     }
 
-    /// <summary>Adds a row in one piece, and begins the hash of one in parts. False: the disk has to be read first.</summary>
+    /// <summary>
+    /// Hashes an unchunked row, or starts hashing a chunked row and returns the remaining steps. Returns false if a
+    /// disk read is needed first.
+    /// </summary>
     private bool TryBegin(byte[] key, out IEnumerable<PendingIoWait> rest, out ColdRead? cold)
     {
         rest = [];

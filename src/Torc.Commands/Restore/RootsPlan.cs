@@ -16,13 +16,13 @@ internal sealed class RootsPlan : CommandPlan
 {
     public const int PartitionAt = 2, HorizonAt = 3, KeyspacesAt = 4;
 
-    /// <summary>One partition can have values of many gigabytes, and a second attempt starts over.</summary>
+    /// <summary>The timeout is long because a partition can hold many gigabytes, and a retry starts over.</summary>
     private const int PatienceMs = 6 * 3_600_000;
 
     private ushort[] _replicas = [];
     private TaskReply[] _answers = [];
 
-    /// <summary>It touches no key, so several partitions are read side by side.</summary>
+    /// <summary>The command names no key, so calls for several partitions may run concurrently.</summary>
     public override bool IsExclusive(CommandBuffer arguments) => false;
 
     public override void Start(PlanContext context)

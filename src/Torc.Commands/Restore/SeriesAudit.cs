@@ -6,7 +6,9 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Commands.Restore;
 
 /// <summary>Applies the rules of <see cref="SeriesRow.IsRight"/> to a paged time series, one block at a time.</summary>
-/// <param name="elements">The number of blocks, plus one for the head that follows them.</param>
+/// <param name="elements">
+/// The number of sample blocks, plus one for the head (the series' metadata), which follows them.
+/// </param>
 internal sealed class SeriesAudit(int elements) : IContentAudit
 {
     private readonly List<Sample> _samples = [];
@@ -28,7 +30,7 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
 
     public bool TryEnd() => _accepted == elements;
 
-    /// <summary>A head by itself is a series without samples.</summary>
+    /// <summary>Validates the head by checking it as a series without samples.</summary>
     private static bool IsHead(ReadOnlySpan<byte> element)
     {
         using var series = new ByteWriter();

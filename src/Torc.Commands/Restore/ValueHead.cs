@@ -8,14 +8,14 @@ namespace Torc.Commands.Restore;
 
 /// <summary>
 /// A key's metadata, without its value or version:
-/// <code>| kind u8 | deadline in Unix ms i64, 0 for none | of a string that a memcached client wrote: CAS u64, flags u32, marks u8 |</code>
+/// <code>kind u8 | expiry in Unix ms i64, 0 for none | only for a memcached item: CAS u64, flags u32, marks u8</code>
 /// A string with concurrent values has the kind Sibling here, and its bytes are those values as blobs, oldest first.
 /// </summary>
 public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttributes Item = default)
 {
     public static ValueHead Of(in RowView row) => HasSeveral(row) ? new(RowKind.Sibling, row.DeadlineMs) : new(row.Kind, row.DeadlineMs, row.Attributes);
 
-    /// <summary>The bytes that go with that head.</summary>
+    /// <summary>Returns the value's bytes in the form that matches the metadata from <see cref="Of"/>.</summary>
     public static ReadOnlySpan<byte> ValueOf(scoped in RowView row)
     {
         if (!HasSeveral(row))
@@ -25,7 +25,9 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
         return all.Written.ToArray();
     }
 
-    /// <summary>Of the kind Sibling; null: the bytes are none.</summary>
+    /// <summary>
+    /// Splits a value of the kind Sibling into its concurrent values. Returns null if it is malformed.
+    /// </summary>
     public static List<byte[]>? SiblingsIn(ReadOnlySpan<byte> value)
     {
         var from = new ByteReader(value);
@@ -62,22 +64,26 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
         return to.Written.ToArray();
     }
 
-    /// <summary>When the key, or a field of it, ends first; <see cref="long.MaxValue"/>: never.</summary>
+    /// <summary>
+    /// Returns the earliest expiry time of the key or any hash field, or <see cref="long.MaxValue"/> if there is none.
+    /// </summary>
     public long FirstEndMs(ReadOnlySpan<byte> value)
     {
         long ofFields = HasFieldDeadlines(value) ? ElementDump.LeastDeadline(new ElementReader(Kind, value, 0)) : 0;
         return Math.Min(DeadlineMs == 0 ? long.MaxValue : DeadlineMs, ofFields == 0 ? long.MaxValue : ofFields);
     }
 
-    /// <summary>Whether a row can have the value in parts.</summary>
+    /// <summary>Returns whether the value can be stored in chunks.</summary>
     public bool MayBeInParts(ReadOnlySpan<byte> value) => Item.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
 
-    /// <summary>Whether bytes from outside are a value of this kind, as commands store it.</summary>
+    /// <summary>Returns whether untrusted bytes are a valid stored value of this kind.</summary>
     public bool Takes(ReadOnlyMemory<byte> value) =>
         Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null
         : !NameOrder.IsFlagged(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);
 
-    private static bool HasSeveral(scoped in RowView row) => row.Kind == RowKind.String && !row.SiblingsVersion.IsNone && SiblingSet.Of(row, isLive: true).Values.Count > 1;
+    private static bool HasSeveral(scoped in RowView row) =>
+        row.Kind == RowKind.String && !row.SiblingsVersion.IsNone
+        && SiblingSet.Of(row, isLive: true).Values.Count > 1;
 
     public bool HasFieldDeadlines(ReadOnlySpan<byte> value) =>
         Kind == RowKind.Hash && ElementReader.HasDeadlines(value);

@@ -80,16 +80,22 @@ internal static class FunctionChanges
         if (flushes || restored.Count == 0)
             ScriptStore.Issue(context, flushes ? "del" : "exists", ScriptStore.Functions);
         if (restored.Count > 0)
-            ScriptStore.Issue(context, "hset", ScriptStore.Functions, [.. restored.SelectMany(static library => new[] { ScriptStore.Bytes(library.Name), library.Source.ToArray() })]);
+            ScriptStore.Issue(context, "hset", ScriptStore.Functions,
+                [.. restored.SelectMany(static library =>
+                new[] { ScriptStore.Bytes(library.Name), library.Source.ToArray() })]);
     }
 
-    /// <summary>The library of a source, if it can be added to those that are there.</summary>
-    /// <param name="context">The command that loads it.</param>
-    /// <param name="source">Its code.</param>
-    /// <param name="functions">That are there.</param>
-    /// <param name="replaces">One of its name may be among them.</param>
-    /// <param name="restored">Others of the same payload; null when it comes alone.</param>
-    /// <param name="problem">The error, if it cannot.</param>
+    /// <summary>
+    /// Compiles a library. Returns null if that fails, or if its name or one of its function names is taken.
+    /// </summary>
+    /// <param name="context">The command that loads the library.</param>
+    /// <param name="source">The library's source code.</param>
+    /// <param name="functions">The libraries that are already loaded.</param>
+    /// <param name="replaces">Whether the library may replace one with the same name.</param>
+    /// <param name="restored">
+    /// The earlier libraries of the same FUNCTION RESTORE payload, or null for FUNCTION LOAD.
+    /// </param>
+    /// <param name="problem">The error message, if the result is null.</param>
     private static FunctionLibrary? Find(
         PlanContext context, byte[] source, FunctionTable functions, bool replaces, List<FunctionLibrary>? restored,
         out string problem)
@@ -101,8 +107,12 @@ internal static class FunctionChanges
             return null;
         }
         FunctionLibrary[] all = [.. functions.Libraries.Where(other => !replaces || other.Name != library.Name), .. restored ?? []];
-        string? taken = library.Functions.Select(static function => function.Name).FirstOrDefault(name => all.Any(other => other.Functions.Any(function => FunctionTable.NameComparer.Equals(function.Name, name))));
-        problem = all.Any(other => other.Name == library.Name) ? $"ERR Library {(restored is not null ? library.Name : $"'{library.Name}'")} already exists" : $"ERR Function {taken} already exists";
+        string? taken = library.Functions.Select(static function => function.Name)
+            .FirstOrDefault(name => all.Any(other =>
+            other.Functions.Any(function => FunctionTable.NameComparer.Equals(function.Name, name))));
+        problem = all.Any(other => other.Name == library.Name)
+            ? $"ERR Library {(restored is not null ? library.Name : $"'{library.Name}'")} already exists"
+            : $"ERR Function {taken} already exists";
         return taken is null && !all.Any(other => other.Name == library.Name) ? library : null;
     }
 

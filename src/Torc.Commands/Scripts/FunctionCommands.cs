@@ -52,11 +52,17 @@ internal static class FunctionCommands
                     "Describes the installed libraries and their functions, optionally with the source "
                         + "code.") with { Tips = CommandTips.AnyOrder },
                 Make("stats", 2, Stats, "",
-                    "Reports how many libraries and functions are installed.") with { Flags = CommandFlags.NoScript | CommandFlags.AllowBusy, Tips = CommandTips.OfOneShard },
+                    "Reports how many libraries and functions are installed.")
+                    with { Flags = CommandFlags.NoScript | CommandFlags.AllowBusy, Tips = CommandTips.OfOneShard },
                 Make("kill", 2, null, "",
                     "Aborts the functions that are running on this node, and discards their writes.") with
                 {
-                    Kind = CommandKind.Session, MakePlan = null, OnSession = ScriptCommands.OnKill, Flags = CommandFlags.NoScript | CommandFlags.AllowBusy, Level = 0, Tips = CommandTips.OneShardSucceeds,
+                    Kind = CommandKind.Session,
+                    MakePlan = null,
+                    OnSession = ScriptCommands.OnKill,
+                    Flags = CommandFlags.NoScript | CommandFlags.AllowBusy,
+                    Level = 0,
+                    Tips = CommandTips.OneShardSucceeds,
                 },
                 HelpCommand.Make("function", "7.0.0", Categories, Help, "scripting"),
             ],
@@ -137,7 +143,9 @@ internal static class FunctionCommands
             }
             else
             {
-                context.Reply.Error(pattern is null && arguments[i].Is("LIBRARYNAME"u8) ? "ERR library name argument was not given" : $"ERR Unknown argument {arguments[i].Text()}");
+                context.Reply.Error(pattern is null && arguments[i].Is("LIBRARYNAME"u8)
+                    ? "ERR library name argument was not given"
+                    : $"ERR Unknown argument {arguments[i].Text()}");
                 context.Finish();
                 return;
             }

@@ -3,10 +3,13 @@ using Torc.Scripts;
 
 namespace Torc.Commands.Scripts;
 
-/// <summary>The payload of FUNCTION DUMP, as Redis writes it: 245 and the source, for each library (<see cref="DumpWriter"/>).</summary>
+/// <summary>
+/// The payload of FUNCTION DUMP in Redis's format: for each library, the RDB opcode 245 and the source code. See
+/// <see cref="DumpWriter"/>.
+/// </summary>
 internal static class FunctionDump
 {
-    /// <summary>Of all libraries together, when they are compressed.</summary>
+    /// <summary>The limit on the total size of compressed libraries after decompression.</summary>
     private const long ExpandedBytesMax = 32 << 20;
 
     private const byte LibraryMark = 245;

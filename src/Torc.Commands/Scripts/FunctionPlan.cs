@@ -9,7 +9,7 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 internal delegate void FunctionStep(PlanContext context, FunctionTable functions);
 
-/// <summary>Reads the libraries, and answers with a step that changes nothing.</summary>
+/// <summary>Reads the libraries, and then runs a read-only FUNCTION subcommand on them.</summary>
 internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
 {
     private ScriptLookup? _lookup;
@@ -31,7 +31,10 @@ internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
     }
 }
 
-/// <summary>Reads the libraries, takes a step, and answers when its changes are made and this node knows them: CLIENT PAUSE asks it what a function may do.</summary>
+/// <summary>
+/// Reads the libraries, runs a FUNCTION subcommand that modifies them, and refreshes this node's cache before it
+/// replies. The refresh matters because CLIENT PAUSE uses the cache to decide whether a function may write.
+/// </summary>
 internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
 {
     private Phase _phase;

@@ -9,7 +9,7 @@ internal sealed class FunctionTable
 {
     public static readonly FunctionTable Empty = new(Version.None, []);
 
-    /// <summary>Functions are found however their names are written; libraries are not.</summary>
+    /// <summary>Function names are case-insensitive, unlike library names.</summary>
     public static readonly StringComparer NameComparer = StringComparer.OrdinalIgnoreCase;
 
     private readonly Dictionary<string, (FunctionLibrary Library, ScriptFunction Function)> _functions = new(NameComparer);
@@ -25,10 +25,10 @@ internal sealed class FunctionTable
         }
     }
 
-    /// <summary>Of the row that they came from.</summary>
+    /// <summary>The version of the row from which the libraries were read.</summary>
     public Version Version { get; }
 
-    /// <summary>Sorted by name.</summary>
+    /// <summary>The libraries, sorted by name.</summary>
     public IReadOnlyList<FunctionLibrary> Libraries { get; }
 
     public int FunctionCount => _functions.Count;
@@ -40,7 +40,9 @@ internal sealed class FunctionTable
         return isThere;
     }
 
-    /// <summary>Reads the packed row. Libraries whose source is the same are kept as they are.</summary>
+    /// <summary>
+    /// Builds the table from the stored hash, reusing the compiled libraries whose source has not changed.
+    /// </summary>
     public static FunctionTable Read(Version version, ReadOnlySpan<byte> packed, FunctionTable before)
     {
         var libraries = new List<FunctionLibrary>();

@@ -4,19 +4,22 @@ using Torc.Node.Clients.Transactions;
 namespace Torc.Commands.Scripts;
 
 /// <summary>
-/// Keeps the keys of a long script locked. A lock expires after the operation timeout, so that a stalled node blocks no
-/// key for long. While the script pauses, all its locks are extended once a third of that time has passed.
+/// Renews the holds of a long script. A hold makes other requests for a key wait at its coordinator, and expires after
+/// the operation timeout so that a stalled node cannot block the key for long. When the script yields, all its holds
+/// are extended if a third of that time has passed.
 /// </summary>
 internal sealed class LockRenewal(PlanContext context)
 {
     private const int RenewalsPerTimeout = 3;
 
-    private long _dueMicros; // no lock needs renewal earlier
+    private long _dueMicros; // no hold needs renewal before this time
     private HoldCheck? _check;
 
     public bool IsUnderWay => _check is { IsDone: false };
 
-    /// <summary>The last renewal found a lock that had expired: others may have changed its key.</summary>
+    /// <summary>
+    /// Whether the last renewal found an expired hold, so that other clients may have changed its key.
+    /// </summary>
     public bool IsLost => _check is { IsLost: true };
 
     private long NowMicros => context.Session.Now.MonotonicMicros;
@@ -24,7 +27,7 @@ internal sealed class LockRenewal(PlanContext context)
     private long IntervalMicros =>
         context.Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / RenewalsPerTimeout;
 
-    /// <summary>False: no renewal is due.</summary>
+    /// <summary>Starts a renewal. Returns false if none is due.</summary>
     public bool TryBegin(TransactionRows rows)
     {
         if (NowMicros < _dueMicros)

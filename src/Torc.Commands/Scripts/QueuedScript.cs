@@ -7,10 +7,15 @@ namespace Torc.Commands.Scripts;
 internal sealed class QueuedScript(TransactionExecutor commands, Request call, ScriptCall script, int seed)
     : ISuspendedScript
 {
-    /// <summary>The script does not yield to other clients between slices, so their number is limited.</summary>
+    /// <summary>
+    /// Limits the script's time slices, because inside MULTI it does not yield to other clients between them.
+    /// </summary>
     private const int SlicesMax = 100;
 
-    /// <summary>The steps of a script that calls a command often enough to avoid the machine's own pauses.</summary>
+    /// <summary>
+    /// The limit on interpreter steps for a script that calls commands so often that the interpreter never pauses by
+    /// itself.
+    /// </summary>
     private const int StepsMax = 1_000_000_000;
 
     private const string TooLong =

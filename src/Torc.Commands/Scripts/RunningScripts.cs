@@ -3,7 +3,7 @@ using Torc.Node;
 
 namespace Torc.Commands.Scripts;
 
-/// <summary>A run of a script or function that has outlasted its first slice.</summary>
+/// <summary>A running script or function that has outlasted its first time slice.</summary>
 internal sealed class RunningScript(bool isFunction, long startedMicros)
 {
     private volatile string? _killedBy;

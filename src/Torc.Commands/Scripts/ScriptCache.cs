@@ -12,16 +12,17 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 public sealed class ScriptCache
 {
-    /// <summary>Scripts that EVAL brings may be others each time.</summary>
+    /// <summary>Bounds the cache, because a client may send a different script with every EVAL.</summary>
     private const int ScriptsMax = 2_000;
 
     private const int HashLength = 40;
 
     private readonly ConcurrentDictionary<string, CompiledScript> _scripts = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<string> _order = new();
-    private readonly CompiledScript?[] _recent = new CompiledScript?[64]; // by the length of the text
+    // Indexed by the length of the source, modulo the array's size.
+    private readonly CompiledScript?[] _recent = new CompiledScript?[64];
 
-    /// <summary>As they were when they were last read from the store.</summary>
+    /// <summary>The function libraries as last read from the store.</summary>
     internal FunctionTable Functions { get; set; } = FunctionTable.Empty;
 
     internal RunningScripts Running { get; } = new();
@@ -39,7 +40,10 @@ public sealed class ScriptCache
 
     public bool TryFind(string hash, [NotNullWhen(true)] out CompiledScript? script) => _scripts.TryGetValue(hash, out script);
 
-    /// <summary>To compare a text costs less than to hash it, and to hash it less than to compile it.</summary>
+    /// <summary>
+    /// Finds a script by its source. It first compares the source with a recent script of that length, which is cheaper
+    /// than hashing it.
+    /// </summary>
     public bool TryFindText(ReadOnlySpan<byte> source, [NotNullWhen(true)] out CompiledScript? script)
     {
         script = Volatile.Read(ref _recent[source.Length % _recent.Length]);

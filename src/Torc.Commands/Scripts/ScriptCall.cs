@@ -34,13 +34,16 @@ internal sealed class ScriptCall
         return false;
     }
 
-    /// <summary>Whether a call is of a function, whose library may have changed on another node.</summary>
+    /// <summary>Returns whether the command concerns a function, as FCALL does, rather than a script.</summary>
     public static bool IsOfFunction(CommandSpec spec) => spec.Name.StartsWith('f');
 
-    /// <summary>The name of a script as EVALSHA gives it.</summary>
+    /// <summary>Normalizes the SHA-1 argument of EVALSHA to lowercase.</summary>
     public static string HashOf(ReadOnlySpan<byte> argument) => argument.Text().ToLowerInvariant();
 
-    /// <summary>Finds the code in the given libraries or the node's cache. Otherwise it writes the error.</summary>
+    /// <summary>
+    /// Finds the code in the given libraries or the node's cache, or compiles it. On failure, writes an error and
+    /// returns false.
+    /// </summary>
     public static bool TryFind(
         Session session, Request call, ByteWriter reply, [NotNullWhen(true)] out ScriptCall? found,
         FunctionTable? functions = null)

@@ -9,7 +9,8 @@ namespace Torc.Commands.Scripts;
 /// <summary>EVAL, EVALSHA, FCALL, and SCRIPT.</summary>
 internal static class ScriptCommands
 {
-    private const CommandFlags Running = CommandFlags.NoScript | CommandFlags.Stale | CommandFlags.MovableKeys | CommandFlags.NoMandatoryKeys | CommandFlags.SkipMonitor;
+    private const CommandFlags Running = CommandFlags.NoScript | CommandFlags.Stale | CommandFlags.MovableKeys
+        | CommandFlags.NoMandatoryKeys | CommandFlags.SkipMonitor;
     private static readonly IReadOnlyList<string> Categories = ["slow", "scripting"];
     private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 2);
 
@@ -77,7 +78,7 @@ internal static class ScriptCommands
             context.Reply.Ok();
     }
 
-    /// <summary>Whether the words behind a FLUSH are known.</summary>
+    /// <summary>Validates the optional ASYNC or SYNC argument of a FLUSH subcommand.</summary>
     internal static bool CheckFlush(Request request, ByteWriter reply, string name)
     {
         CommandBuffer arguments = request.Arguments;
@@ -110,7 +111,8 @@ internal static class ScriptCommands
         Summary = summary,
     };
 
-    private static CommandSpec Sub(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) => OfNode(name, arity, null, syntax, summary) with
+    private static CommandSpec Sub(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
+        OfNode(name, arity, null, syntax, summary) with
     {
         Kind = CommandKind.Plan,
         MakePlan = plan,
@@ -141,7 +143,10 @@ internal static class ScriptCommands
             context.Reply.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO"u8);
     }
 
-    /// <summary>A change of the stored scripts. Its start writes the reply for a success.</summary>
+    /// <summary>
+    /// A subcommand that modifies the stored scripts. Start writes the success reply, which is replaced by the error if
+    /// the write fails.
+    /// </summary>
     private abstract class ChangePlan : CommandPlan
     {
         private bool _isStored;

@@ -40,7 +40,10 @@ internal sealed class ScriptLookup
         return true;
     }
 
-    /// <summary>A local quorum would wait for a timeout, as when one of two local replicas is frozen.</summary>
+    /// <summary>
+    /// Returns whether a local quorum needs a stalled replica and would time out, as when one of two local replicas is
+    /// frozen.
+    /// </summary>
     private static bool NeedsStalledReplica(ClusterView view, ReadOnlySpan<byte> key)
     {
         if (!view.HasStalledPeer)

@@ -9,8 +9,10 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Scripts;
 
 /// <summary>
-/// EVAL, EVALSHA and FCALL. A script is a transaction: it runs on locked rows, and other clients see all of its writes
-/// or none. If it uses an undeclared key, that key is locked too and the script runs again.
+/// EVAL, EVALSHA and FCALL. A script is a transaction, so other clients see all of its writes or none. If it uses an
+/// undeclared key whose row is not available, that key is added to the transaction and the script runs again. A script
+/// that runs within one turn of a shard (under the shard's lock) cannot yield. Otherwise, a long script yields between
+/// time slices.
 /// </summary>
 internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 {
@@ -21,14 +23,14 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private TransactionExecutor _commands = null!;
     private ExternalCommands? _external;
     private LockRenewal? _renewal;
-    private long _cpuNanos; // of the current run
+    private long _cpuNanos; // CPU time used by the current run
     private int _turnPart = -1;
     private ScriptLoader? _loader;
     private long _startedMicros;
-    private int? _seed; // the same for all runs
+    private int? _seed; // the random seed, which stays the same when the script runs again
     private RunningScript? _running;
-    private ScriptTrace? _trace; // of the current run
-    private int _commandCount; // of the last run that has ended
+    private ScriptTrace? _trace; // slow log entries of the current run
+    private int _commandCount; // commands called by the last finished run
 
     private ScriptCache Cache => _context.Session.Node.Scripts;
 
@@ -48,7 +50,10 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             Begin();
     }
 
-    /// <summary>A function cannot be prepared, because its library may have changed on another node.</summary>
+    /// <summary>
+    /// Creates the transaction before the plan starts, if the script is known. Returns null for a function, because its
+    /// library may have changed on another node.
+    /// </summary>
     internal override Transaction? Prepare(PlanContext context)
     {
         _context = context;
@@ -107,7 +112,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed.Value) { Trace = _trace };
         TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
         if (unit.IsInTurn)
-            EndRun(); // the next script of the group reuses the machine
+            EndRun(); // release the interpreter, so that the shard's next script can reuse it
         return outcome;
     }
 
@@ -137,7 +142,10 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         Finish();
     }
 
-    /// <summary>The limit of any row that has used up its round trips and could not be fetched.</summary>
+    /// <summary>
+    /// Returns the round-trip limit of a remote row that has reached it and is too large to fetch, or null if there is
+    /// no such row.
+    /// </summary>
     private static int? ExceededRoundLimit(TransactionRows rows)
     {
         for (int index = 0; index < rows.Count; index++)
@@ -228,7 +236,10 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             Cache.Running.MarkBusy(node, running, CommandLog.Shorten(_context.Call));
     }
 
-    /// <summary>Measures the slices after the first one, so that short scripts never read the clock.</summary>
+    /// <summary>
+    /// Runs a time slice and measures its CPU time. The first slice does not run here, so short scripts never read the
+    /// clock.
+    /// </summary>
     private ScriptWait RunSlice()
     {
         INodeHost host = _context.Session.Host;

@@ -9,26 +9,36 @@ namespace Torc.Commands.Scripts;
 /// <summary>The reason that a running script is suspended.</summary>
 internal enum ScriptWait
 {
-    /// <summary>Nothing: the reply is written.</summary>
+    /// <summary>The script is not suspended. It has ended, and its reply is written.</summary>
     None,
 
-    /// <summary>Nothing: the script has exceeded a limit, and the error is written.</summary>
+    /// <summary>The script was stopped for exceeding a limit, and the error is written.</summary>
     Limit,
 
-    /// <summary>Others are to have their turn.</summary>
+    /// <summary>The script has used up its time slice, and yields to other clients.</summary>
     Turn,
 
-    /// <summary>A command about all keys, which no unit can hold, or about subscribers: <see cref="ScriptRun.Request"/>.</summary>
+    /// <summary>
+    /// The script waits for <see cref="ScriptRun.Request"/>, a database-wide or pub/sub command that has to run outside
+    /// the transaction.
+    /// </summary>
     Command,
 }
 
-/// <summary>One run of a script on the rows of a unit.</summary>
+/// <summary>One attempt to run a script on the rows of a transaction.</summary>
 internal sealed class ScriptRun : IDisposable
 {
-    /// <summary>The machine's steps do not tell what commands cost: so many of them, or on so many bytes of rows, and others get their turn. About 1 ms.</summary>
+    /// <summary>
+    /// The script yields after this many commands or row bytes (about 1 ms), because interpreter steps do not reflect
+    /// the cost of commands.
+    /// </summary>
     private const int CallsInSlice = 500, BytesInSlice = 256 << 10;
 
-    /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
+    /// <summary>
+    /// The higher command limit for a script that runs within one turn of a shard, that is, under the shard's lock.
+    /// Such a script cannot yield, and would have to lock its keys and start over, which costs far more than running a
+    /// little longer.
+    /// </summary>
     public const int CallsInTurn = 10 * CallsInSlice;
 
     /// <summary>The cost of commands in steps: per call, per request to a partition, and by bytes handled.</summary>
@@ -44,7 +54,7 @@ internal sealed class ScriptRun : IDisposable
     private readonly ScriptCall _script;
     private readonly Machine _machine = FreeList<Machine>.Rent();
     private readonly ByteWriter _reply;
-    private readonly byte _keyspace; // of the connection, which a script does not change
+    private readonly byte _keyspace; // the connection's database, which a script's SELECT does not change
     private readonly int _seed;
     private ScriptStep _step;
     private long _bytesAtTurn, _stepsAtTurn, _recordedBytes;
@@ -61,7 +71,10 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>The command that the script runs.</summary>
     public Request Request { get; }
 
-    /// <summary>Each command starts a new slice of the machine, so steps are added up across commands.</summary>
+    /// <summary>
+    /// The script yields after this many interpreter steps. They are added up here, because each command resets the
+    /// interpreter's own time slice.
+    /// </summary>
     public int StepsBetweenPausesMax { get; init; } = 2_000_000;
 
     /// <summary>Null unless the commands are timed for the slow log.</summary>
@@ -85,7 +98,7 @@ internal sealed class ScriptRun : IDisposable
         return GoOn(commands, reply);
     }
 
-    /// <summary>Others had their turn.</summary>
+    /// <summary>Continues the script after it has yielded.</summary>
     public ScriptWait Continue(TransactionExecutor commands, ByteWriter reply)
     {
         if (_step == ScriptStep.Paused)
@@ -114,7 +127,7 @@ internal sealed class ScriptRun : IDisposable
         return GoOn(commands, reply);
     }
 
-    /// <summary>Ends it with an error that it cannot catch.</summary>
+    /// <summary>Aborts the script with an error that it cannot catch.</summary>
     public void Stop(string error, ByteWriter reply)
     {
         Lua.Stop(error);
@@ -157,7 +170,7 @@ internal sealed class ScriptRun : IDisposable
         || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice
         || Lua.StepsTaken - _stepsAtTurn > StepsBetweenPausesMax;
 
-    /// <summary>False: others answer it.</summary>
+    /// <summary>Runs the current command. Returns false if it has to run outside the transaction.</summary>
     private bool TryRun(TransactionExecutor commands)
     {
         long bytesBefore = commands.BytesWorkedOn;
@@ -174,7 +187,9 @@ internal sealed class ScriptRun : IDisposable
         return true;
     }
 
-    /// <summary>A run that only shows which keys there are has shown enough.</summary>
+    /// <summary>
+    /// Yields, unless the run lacks some rows. Such a run only discovers keys and will be repeated, so it ends here.
+    /// </summary>
     private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Turn;
 
     private void CountError(bool isTrial)
@@ -194,12 +209,15 @@ internal sealed class ScriptRun : IDisposable
             _reply.Integer(_session.Login.MayRun(spec, Lua.Command) ? 1 : 0);
     }
 
-    /// <summary>False: the answer is written.</summary>
+    /// <summary>
+    /// Validates the current command. Returns false if it has already been answered, because it was refused or is
+    /// SELECT.
+    /// </summary>
     private bool TryAdmit(TransactionExecutor commands)
     {
         Request.Arguments.CopyFrom(Lua.Command);
         Request.Protocol = Lua.CommandProtocol;
-        Request.Part++; // SPOP and similar commands draw from this number
+        Request.Part++; // seeds the random choices of SPOP and similar commands
         CommandSpec? spec = _session.FindCommand(Request.Arguments[0]);
         CommandSpec? called = Request.Arguments.Count > 1 ? spec?.FindSubcommand(Request.Arguments[1]) ?? spec : spec;
         string? problem = spec is null || spec.Has(CommandFlags.Internal) ? Lua.Dialect.UnknownScriptCommandError
@@ -233,7 +251,10 @@ internal sealed class ScriptRun : IDisposable
         _reply.Ok();
     }
 
-    /// <summary>Its library is costly to build: machines are used again.</summary>
+    /// <summary>
+    /// A Lua interpreter with its reply buffer. Instances are pooled, because the Lua standard library is costly to
+    /// build.
+    /// </summary>
     private sealed class Machine
     {
         public ScriptMachine Lua { get; } = new(new ScriptLimits());

@@ -16,7 +16,9 @@ internal static class ScriptStore
 
     public static ReadOnlySpan<byte> Functions => "functions"u8;
 
-    /// <summary>Issues a command about one of them; returns its number.</summary>
+    /// <summary>
+    /// Issues a quorum command on one of the two hashes, and returns the request's index in the plan.
+    /// </summary>
     public static int Issue(
         PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments) =>
         Issue(context, ConsistencyLevel.Quorum, command, key, arguments);
@@ -25,8 +27,8 @@ internal static class ScriptStore
         context.Session.View.Map is { DataCentreCount: > 1, Level: >= ClusterLevel.LocalScripts };
 
     /// <summary>
-    /// Follows a change with a read whose repairs bring it to a quorum in every data center. The caller ignores an
-    /// error, because a data center that is away must not prevent changes, and catches up when it returns.
+    /// Propagates a write to a quorum in every data center by triggering read repair. The caller ignores an error,
+    /// because an unreachable data center must not block changes, and catches up when it returns.
     /// </summary>
     public static void Spread(PlanContext context, ReadOnlySpan<byte> key) =>
         Issue(context, ConsistencyLevel.EachQuorum, "exists", key, []);
@@ -46,7 +48,9 @@ internal static class ScriptStore
         return context.Issue(request);
     }
 
-    /// <summary>Takes what <see cref="InternalCommands.Row"/> answered of the functions into the node's cache.</summary>
+    /// <summary>
+    /// Updates the node's cached libraries from a reply to <see cref="InternalCommands.Row"/>, and returns them.
+    /// </summary>
     public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
     {
         MovedRow? row = MovedRow.From(reply);

@@ -11,7 +11,9 @@ namespace Torc.Commands.Search;
 /// </summary>
 internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
 {
-    /// <summary>Clients that keep numbers as doubles read such an id right.</summary>
+    /// <summary>
+    /// Limits cursor IDs to 53 bits, so that clients that store numbers as doubles read them exactly.
+    /// </summary>
     private const long IdMask = (1L << 53) - 1;
 
     private AggregateMerge? _merge;

@@ -50,7 +50,7 @@ internal static class CursorCommand
                 TaskCommand.Pause(context);
         }
 
-        /// <summary>Null: the whole reply is written.</summary>
+        /// <summary>Returns the rows to write, or null if the reply is already complete.</summary>
         private RowsReply? Open(PlanContext context)
         {
             CommandBuffer arguments = context.Arguments;
@@ -59,7 +59,9 @@ internal static class CursorCommand
                 return null;
             if (!ArgumentText.TryInteger(arguments[IdAt], out long id))
                 context.Reply.Error("Bad cursor ID");
-            else if (arguments.Count > IdAt + 1 && !(arguments.Count == IdAt + 3 && arguments[IdAt + 1].Is("COUNT"u8) && ArgumentText.TryInteger(arguments[IdAt + 2], out count) && count >= 0))
+            else if (arguments.Count > IdAt + 1
+                && !(arguments.Count == IdAt + 3 && arguments[IdAt + 1].Is("COUNT"u8)
+                && ArgumentText.TryInteger(arguments[IdAt + 2], out count) && count >= 0))
                 context.Reply.Error("ERR expected COUNT and a number of rows after the cursor");
             else if (context.Session.Node.Indexes.Cursors.Take(id, index.Birth) is not { } cursor)
                 context.Reply.Error(reads

@@ -26,13 +26,18 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
 
     protected override KeyRights Needed => KeyRights.Both;
 
-    public static bool AllKeys(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
+    public static bool AllKeys(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
     {
         (question, error) = (new KeysQuery(Query.All(definition)), null);
         return true;
     }
 
-    /// <summary>Clients that keep the documents send an empty word, or KEEPDOCS. FT.DROP keeps them only with KEEPDOCS.</summary>
+    /// <summary>
+    /// By default, FT.DROPINDEX keeps the documents and FT.DROP deletes them. DD and KEEPDOCS override that, and the
+    /// empty argument that some clients send is ignored.
+    /// </summary>
     public override void Start(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;

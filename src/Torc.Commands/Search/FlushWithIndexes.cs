@@ -8,8 +8,8 @@ namespace Torc.Commands.Search;
 
 /// <summary>
 /// Wraps FLUSHDB or FLUSHALL, and drops all indexes if <see cref="IndexOptions.FlushDropsIndexes"/> is set. The indexes
-/// go first, so that a user who may not drop them gets an error before any key is deleted. The check for change
-/// feeds comes before both.
+/// are dropped first, so that a user who may not drop them gets an error before any key is deleted. If a change feed
+/// prevents the flush, the command fails before either step.
 /// </summary>
 internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
 {

@@ -24,7 +24,7 @@ namespace Torc.Commands.Search;
 /// </remarks>
 internal abstract class IndexChange() : MapPlan("the indexes")
 {
-    private volatile string? _error; // the control plane writes it
+    private volatile string? _error; // also written by the control plane's thread
     private NodeIndexes _indexes = null!;
 
     public sealed override void Start(PlanContext context)
@@ -41,12 +41,15 @@ internal abstract class IndexChange() : MapPlan("the indexes")
         context.Finish();
     }
 
-    /// <summary>Takes what it needs of the call. False: the error is written.</summary>
+    /// <summary>Parses the command's arguments. On failure, writes an error and returns false.</summary>
     protected abstract bool TryPrepare(PlanContext context);
 
-    /// <summary>The indexes after the change, or null after <see cref="Refuse"/>. Called again for each map that the change is tried on, from any thread.</summary>
-    /// <param name="catalog">Before it.</param>
-    /// <param name="epoch">Of the map that is to have it.</param>
+    /// <summary>
+    /// Returns the changed catalog, or null after calling <see cref="Refuse"/>. Any thread may call it, once for each
+    /// cluster map on which the change is attempted.
+    /// </summary>
+    /// <param name="catalog">The catalog before the change.</param>
+    /// <param name="epoch">The epoch of the cluster map that will contain the change.</param>
     protected abstract IndexCatalog? Apply(IndexCatalog catalog, ulong epoch);
 
     /// <summary>The rights that the command needs to change this catalog. Any thread may call it.</summary>
@@ -124,8 +127,11 @@ internal sealed class CreateIndex : IndexChange
         : catalog.With(new IndexEntry(_definition, epoch, epoch, _createdMs));
 }
 
-/// <summary>A change of the index that a command names: of the very one whose prefixes the user was allowed.</summary>
-/// <param name="at">Where it is named.</param>
+/// <summary>
+/// A change to an existing index. It fails if the index is dropped and recreated first, because the user's permissions
+/// were checked against the old index's prefixes.
+/// </summary>
+/// <param name="at">The argument position of the index name.</param>
 internal abstract class ChangeOfIndex(int at = 1) : IndexChange
 {
     private IndexEntry? _named;
@@ -148,7 +154,9 @@ internal abstract class ChangeOfIndex(int at = 1) : IndexChange
     protected abstract IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch);
 }
 
-internal delegate bool Redefinition(IndexDefinition before, CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? after, [NotNullWhen(false)] out string? error);
+internal delegate bool Redefinition(
+    IndexDefinition before, CommandBuffer command,
+    [NotNullWhen(true)] out IndexDefinition? after, [NotNullWhen(false)] out string? error);
 
 /// <summary>FT.ALTER and FT.SYNUPDATE.</summary>
 internal sealed class RedefineIndex(Redefinition redefine) : ChangeOfIndex
@@ -168,17 +176,19 @@ internal sealed class RedefineIndex(Redefinition redefine) : ChangeOfIndex
     {
         using var command = new CommandBuffer();
         Array.ForEach(_command, argument => command.Add(argument));
-        return redefine(index.Definition, command, out IndexDefinition? after, out string? error) ? catalog.With(index with { Definition = after, Revision = epoch }) : Refuse(error);
+        return redefine(index.Definition, command, out IndexDefinition? after, out string? error)
+            ? catalog.With(index with { Definition = after, Revision = epoch })
+            : Refuse(error);
     }
 }
 
-/// <summary>FT.DROPINDEX, but for its documents.</summary>
+/// <summary>The step of FT.DROPINDEX that removes the definition. It deletes no documents.</summary>
 internal sealed class RemoveIndex : ChangeOfIndex
 {
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch) => catalog.Without(index);
 }
 
-/// <summary>FT.ALIASADD, and FT.ALIASUPDATE, which <paramref name="replaces"/>.</summary>
+/// <summary>FT.ALIASADD, or FT.ALIASUPDATE if <paramref name="replaces"/> is true.</summary>
 internal sealed class SetAlias(bool replaces) : ChangeOfIndex(at: 2)
 {
     private const int NameBytesMax = 1_024;

@@ -15,7 +15,10 @@ internal static class NamedIndex
 {
     public static IndexCatalog CatalogOf(Session session) => session.View.Map is { } map ? session.Node.Indexes.Of(map) : IndexCatalog.Empty;
 
-    /// <summary>Null, with the error written: there is none of that name or alias, or the user may not use it.</summary>
+    /// <summary>
+    /// Finds an index by name or alias. Writes an error and returns null if it does not exist or the user may not use
+    /// it.
+    /// </summary>
     public static IndexEntry? Find(Session session, Request call, ByteWriter reply, int at = 1, KeyRights needed = KeyRights.Read)
     {
         IndexEntry? index = CatalogOf(session).Find(call.Arguments[at].Text());
@@ -24,12 +27,16 @@ internal static class NamedIndex
         return index is not null && IsAllowed(session, call, index.Definition, reply, needed) ? index : null;
     }
 
-    /// <summary>False: the error is written.</summary>
+    /// <summary>
+    /// Checks the user's rights on the index's prefixes. Writes an error and returns false if any is missing.
+    /// </summary>
     private static bool IsAllowed(
         Session session, Request call, IndexDefinition definition, ByteWriter reply, KeyRights needed) =>
         session.Login.IsUnrestricted || definition.Prefixes.All(prefix => session.Login.TryAdmitPrefix(call, prefix, needed, reply));
 
-    /// <summary>Clients look for these words, which differ by command in Redis.</summary>
+    /// <summary>
+    /// Returns the error for an unknown index. Redis words it differently for each command, and clients match the text.
+    /// </summary>
     public static string UnknownError(CommandSpec spec, ReadOnlySpan<byte> name) => spec.Name switch
     {
         "ft.dropindex" or "ft.drop" => "Unknown Index name",

@@ -44,7 +44,7 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
 
     public override void OnClosed(PlanContext context) => _gather?.Cancel();
 
-    /// <summary>All partials are in <see cref="Merged"/>.</summary>
+    /// <summary>Called when all partial results have been merged into <see cref="Merged"/>.</summary>
     protected virtual void OnGathered(PlanContext context)
     {
         if (context.Call.Spec.Name == "ft.profile")
@@ -56,7 +56,7 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
 
     protected virtual GatherOptions Adjusted(GatherOptions terms) => terms;
 
-    /// <summary>False, with the error written: its time is over.</summary>
+    /// <summary>Fails the command and returns false if it has timed out.</summary>
     protected bool IsInTime(PlanContext context)
     {
         if (MsSinceStart(context) <= _timeoutMs)

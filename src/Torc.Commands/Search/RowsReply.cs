@@ -22,7 +22,7 @@ internal sealed class RowsReply
             context.Reply.ArrayHeader(2);
     }
 
-    /// <summary>Writes some. True: the plan is finished.</summary>
+    /// <summary>Writes the next few rows. Returns true if the reply is complete and the plan has finished.</summary>
     public bool TryWrite(PlanContext context)
     {
         if (!_result.WriteStep(context.Reply, context.Call.Protocol, _count))

@@ -22,17 +22,23 @@ internal static class SearchCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Change(
-            "ft.create", -4, "index [ON HASH | JSON | STRING] [PREFIX count prefix [prefix ...]] [FILTER expression] [option ...] SCHEMA field [AS alias] type [option ...] [field ...]",
+            "ft.create", -4,
+            "index [ON HASH | JSON | STRING] [PREFIX count prefix [prefix ...]] [FILTER expression] [option ...] "
+            + "SCHEMA field [AS alias] type [option ...] [field ...]",
             "Creates a cluster-wide index over keys in database 0, and builds it in the background.",
             static () => new CreateIndex()),
         Change(
             "ft.alter", -6, "index SCHEMA ADD field [AS alias] type [option ...] [field ...]",
             "Adds fields to an index and rebuilds the index.",
-            static () => new RedefineIndex(static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) => before.TryAlter(command, out after, out error))),
+            static () => new RedefineIndex(
+                static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) =>
+                before.TryAlter(command, out after, out error))),
         Change(
             "ft.synupdate", -4, "index group [SKIPINITIALSCAN] term [term ...]",
             "Adds terms to a synonym group. The change also applies to existing documents.",
-            static () => new RedefineIndex(static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) => before.TryUpdateSynonyms(command, out after, out error))),
+            static () => new RedefineIndex(
+                static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) =>
+                before.TryUpdateSynonyms(command, out after, out error))),
         Drop("ft.dropindex", "index [DD]",
             "Drops an index and its aliases. With DD, it first deletes the indexed documents, one at a time."),
         Drop("ft.drop", "index [KEEPDOCS]",
@@ -43,13 +49,20 @@ internal static class SearchCommands
             "Points an alias at an index, replacing its previous target.", static () => new SetAlias(replaces: true)),
         Change("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
         Ask(
-            "ft.search", -3, "index query [NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] [PARAMS count name value [name value ...]] [TIMEOUT milliseconds] [DIALECT number] [option ...]",
+            "ft.search", -3,
+            "index query [NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] "
+            + "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] [DIALECT number] [option ...]",
             "Finds the documents that match a query, at the connection's read level. A document that does not change "
                 + "during the query is counted exactly once.",
             SearchQuery.TryParse, hasQuery: true),
         Ask(
-            "ft.aggregate", -3, "index query [LOAD count field [field ...]] [GROUPBY count field [field ...] [REDUCE function count argument [argument ...] [AS name]]] [APPLY expression AS name] [FILTER expression] [SORTBY count field [field ...]] [LIMIT offset count] [WITHCURSOR [COUNT count]] [option ...]",
-            "Groups, reduces and sorts the documents that match a query, at the connection's read level.", AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
+            "ft.aggregate", -3,
+            "index query [LOAD count field [field ...]] "
+            + "[GROUPBY count field [field ...] [REDUCE function count argument [argument ...] [AS name]]] "
+            + "[APPLY expression AS name] [FILTER expression] [SORTBY count field [field ...]] [LIMIT offset count] "
+            + "[WITHCURSOR [COUNT count]] [option ...]",
+            "Groups, reduces and sorts the documents that match a query, at the connection's read level.",
+            AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
         Ask("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
             "Runs a search or aggregation and reports its cost along with the result.", Profiled, hasQuery: true),
         Ask("ft.mget", -3, "index doc-id [doc-id ...]",
@@ -79,13 +92,14 @@ internal static class SearchCommands
         Tell("ft.explaincli", -3, "index query [DIALECT number]",
             "Like FT.EXPLAIN, but returns an array of lines.",
             static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: true)),
-        Tell("ft.syndump", 2, "index", "Returns the terms that have synonyms, with their groups.", static (index, context) => index.WriteSynonyms(context.Reply, context.Call.Protocol)),
+        Tell("ft.syndump", 2, "index", "Returns the terms that have synonyms, with their groups.",
+            static (index, context) => index.WriteSynonyms(context.Reply, context.Call.Protocol)),
         Make("ft._list", 1, "", "Returns the names of all indexes.", static () => new AtOnce(List)),
         CursorCommand.Spec,
         SearchConfigCommand.Spec,
     ];
 
-    /// <summary>Without a plan: a container.</summary>
+    /// <summary>Creates the spec of an FT.* command. Without a plan, the command only groups subcommands.</summary>
     public static CommandSpec Make(string name, int arity, string syntax, string summary, Func<CommandPlan>? plan = null) => new()
     {
         Name = name,
@@ -112,19 +126,28 @@ internal static class SearchCommands
         Make(name, arity, syntax, summary + OfMap, plan) with { Flags = CommandFlags.Write | CommandFlags.NoScript, Categories = ["write", Group, "slow"] };
 
     private static CommandSpec Ask(string name, int arity, string syntax, string summary, QuestionReader read, bool hasQuery) =>
-        Make(name, arity, syntax, summary, () => new QueryPlan(read)) with { MakeJob = () => new IndexJob(read, hasQuery), Complexity = "O(N) for N documents examined" };
+        Make(name, arity, syntax, summary, () => new QueryPlan(read))
+            with { MakeJob = () => new IndexJob(read, hasQuery), Complexity = "O(N) for N documents examined" };
 
-    /// <summary>What the definition alone answers.</summary>
-    private static CommandSpec Tell(string name, int arity, string syntax, string summary, Action<IndexDefinition, PlanContext> write) => Make(name, arity, syntax, summary, () => new AtOnce(context =>
+    /// <summary>Creates the spec of a command that is answered from the index definition alone.</summary>
+    private static CommandSpec Tell(
+        string name, int arity, string syntax, string summary, Action<IndexDefinition, PlanContext> write)
+        => Make(name, arity, syntax, summary, () => new AtOnce(context =>
     {
         if (NamedIndex.Find(context.Session, context.Call, context.Reply) is { } index)
             write(index.Definition, context);
     }));
 
-    private static bool Profiled(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        Profile.IsAggregate(command) ? AggregateQuery.TryParse(definition, command, limits, out question, out error) : SearchQuery.TryParse(definition, command, limits, out question, out error);
+    private static bool Profiled(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        Profile.IsAggregate(command)
+            ? AggregateQuery.TryParse(definition, command, limits, out question, out error)
+            : SearchQuery.TryParse(definition, command, limits, out question, out error);
 
-    private static bool Info(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
+    private static bool Info(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
     {
         (question, error) = (new InfoQuery(definition), null);
         return true;
@@ -138,7 +161,10 @@ internal static class SearchCommands
             context.Reply.Bulk(name);
     }
 
-    /// <summary>It asks nobody. As a plan it comes behind an FT.CREATE in front of it, and runs beside a transaction as the others do.</summary>
+    /// <summary>
+    /// Replies immediately, without issuing requests. It is a plan so that it waits for an earlier FT.CREATE on the
+    /// connection, and behaves like the other FT.* commands in MULTI.
+    /// </summary>
     private sealed class AtOnce(Action<PlanContext> write) : CommandPlan
     {
         public override void Start(PlanContext context)
@@ -147,6 +173,7 @@ internal static class SearchCommands
             context.Finish();
         }
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => throw new InvariantException("a plan without requests got a reply");
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+            throw new InvariantException("a plan without requests got a reply");
     }
 }

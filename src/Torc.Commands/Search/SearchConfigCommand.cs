@@ -8,7 +8,7 @@ namespace Torc.Commands.Search;
 /// <summary>FT.CONFIG: this node's search settings, under their RediSearch names.</summary>
 internal static class SearchConfigCommand
 {
-    /// <summary>An option is a setting, or has a value that stays.</summary>
+    /// <summary>Each option either maps to a Torc setting or has a fixed value.</summary>
     private static readonly (string Name, string? Setting, string Value)[] Options =
     [
         ("CURSOR_MAX_IDLE", "search-cursor-max-idle", ""),

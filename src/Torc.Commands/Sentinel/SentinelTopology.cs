@@ -2,8 +2,8 @@
 //
 // Every node accepts writes, so the master needs no election, and it is safe for nodes to disagree. They should agree
 // nevertheless, because clients drop their connections whenever they hear of a different master. The master is
-// therefore the node that has been running longest. All nodes derive that from the same greetings, and a node that
-// restarts does not take its clients back, as it would if the lowest ID won.
+// therefore the node that has been running longest. All nodes derive that from the start times in their peer
+// handshakes, and a node that restarts does not take its clients back, as it would if the lowest ID won.
 //
 // The other nodes are not listed as replicas, because clients check that a replica reports the role "slave".
 

@@ -26,7 +26,9 @@ internal static class CombinationCommands
         Store("sdiffstore", Combination.Difference, "OW update",
             "Like SDIFF, but writes the result to the destination key.")
             with { EventsOfPlan = PlanEvents.OnFirstKey },
-        MemberCommands.Family.Plan("sintercard", -3, "7.0.0", "numkeys key [key ...] [LIMIT limit]", static () => new Plan(Combination.Intersection, isCounting: true), new KeyPositions(0, 0, 0, CountAt: 1),
+        MemberCommands.Family.Plan("sintercard", -3, "7.0.0", "numkeys key [key ...] [LIMIT limit]",
+            static () => new Plan(Combination.Intersection, isCounting: true),
+            new KeyPositions(0, 0, 0, CountAt: 1),
             ["RO access"],
                 "Counts the members that are in every one of the sets, up to an optional limit.",
                 check: static (request, reply) => CountedKeys.CheckCardinality(request, reply)),

@@ -16,7 +16,8 @@ internal static class MemberCommands
         Family.Change("sadd", -3, "1.0.0", "key member [member ...]", OnAdd, "RW insert",
             "Adds members to a set and returns how many of them are new.")
             with { ElementName = 2 },
-        Family.Change("srem", -3, "1.0.0", "key member [member ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Set), "RW delete",
+        Family.Change("srem", -3, "1.0.0", "key member [member ...]",
+            static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Set), "RW delete",
             "Removes members from a set. Removing the last member deletes the key.", grows: false)
             with { ElementName = 2 },
         Family.Change("spop", -2, "1.0.0", "key [count]", OnPop, "RW access delete",
@@ -35,7 +36,8 @@ internal static class MemberCommands
             "Picks set members at random. A positive count picks distinct members, and a negative count allows "
                 + "repeats.",
             tips: CommandTips.Changing, check: CheckRandom),
-        Family.Read("sscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count]", static (in ReadContext context) => ElementScan.Answer(context, RowKind.Set),
+        Family.Read("sscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count]",
+            static (in ReadContext context) => ElementScan.Answer(context, RowKind.Set),
             "Reads a set in batches, using a cursor.",
             tips: CommandTips.Changing,
             check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Set)),

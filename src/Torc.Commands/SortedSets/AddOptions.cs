@@ -8,13 +8,13 @@ internal struct AddOptions
 {
     private bool _ifNew, _ifThere, _ifGreater, _ifLess;
 
-    /// <summary>The answer counts members with another score, too.</summary>
+    /// <summary>CH: the reply also counts members whose score changed.</summary>
     public bool CountsChanged { readonly get; private set; }
 
-    /// <summary>The score is added to the one that is there.</summary>
+    /// <summary>INCR: the score is added to the member's current score.</summary>
     public bool Adds { readonly get; private set; }
 
-    /// <summary>Where the first score stands.</summary>
+    /// <summary>The argument position of the first score.</summary>
     public int ScoresAt { readonly get; private set; }
 
     public static AddOptions Parse(CommandBuffer arguments)
@@ -27,7 +27,9 @@ internal struct AddOptions
         return options;
     }
 
-    /// <summary>What is wrong with the options and the number of pairs; empty for nothing.</summary>
+    /// <summary>
+    /// Validates the options and the number of score-member pairs. Returns the error, or an empty span.
+    /// </summary>
     public readonly ReadOnlySpan<byte> ErrorIn(CommandBuffer arguments)
     {
         int rest = arguments.Count - ScoresAt;
@@ -42,7 +44,10 @@ internal struct AddOptions
         return default;
     }
 
-    /// <summary>NX and XX pass a member over before its sum is made, which may be no number.</summary>
+    /// <summary>
+    /// Returns whether NX and XX allow writing a member. Check this before INCR computes the sum, so that a skipped
+    /// member cannot cause a NaN error.
+    /// </summary>
     public readonly bool Concerns(bool isThere) => isThere ? !_ifNew : !_ifThere;
 
     public readonly bool Replaces(double old, double score) => (!_ifGreater || score > old) && (!_ifLess || score < old);

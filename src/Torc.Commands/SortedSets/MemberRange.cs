@@ -14,29 +14,29 @@ internal enum RangeBy
 }
 
 /// <summary>
-/// A range of the members of a sorted set, as ZRANGE and its older relatives name it: by index, score or name, in either direction, with a limit. In the order of the
-/// set it always is one piece.
+/// A range of a sorted set, as specified by ZRANGE or an older command such as ZRANGEBYSCORE: by rank, by score or
+/// lexicographically, in either direction, with an optional limit. The selected members are always contiguous.
 /// </summary>
 internal ref struct MemberRange
 {
     private RangeBy _by;
-    private long _start, _stop; // indexes
+    private long _start, _stop; // rank bounds
     private double _least, _greatest;
     private bool _isLeastOut, _isGreatestOut;
-    private ReadOnlySpan<byte> _first, _last; // names with the sign in front: [ ( - +
+    private ReadOnlySpan<byte> _first, _last; // lexicographic bounds, each beginning with one of [ ( - +
     private long _offset, _limit;
 
     public bool IsReversed { readonly get; private set; }
 
     public bool WithScores { readonly get; private set; }
 
-    /// <summary>Reads two bounds and the options behind them. The error, empty when there is none.</summary>
-    /// <param name="arguments">Of the command.</param>
-    /// <param name="at">Where the first bound stands.</param>
-    /// <param name="by">What the command's name says.</param>
-    /// <param name="isReversed">The same.</param>
-    /// <param name="isOpen">ZRANGE: options say what the names of older commands did.</param>
-    /// <param name="range">What was asked for.</param>
+    /// <summary>Parses two bounds and the options after them. Returns the error, or an empty span on success.</summary>
+    /// <param name="arguments">The command's arguments.</param>
+    /// <param name="at">The argument position of the first bound.</param>
+    /// <param name="by">The kind of range that the command's name implies.</param>
+    /// <param name="isReversed">The direction that the command's name implies.</param>
+    /// <param name="isOpen">Whether BYSCORE, BYLEX and REV are accepted, as in ZRANGE.</param>
+    /// <param name="range">The parsed range.</param>
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, int at, RangeBy by, bool isReversed, bool isOpen, out MemberRange range)
     {
         range = new MemberRange { _by = by, IsReversed = isReversed, _limit = -1 };
@@ -72,7 +72,7 @@ internal ref struct MemberRange
         return range.TakeBounds(arguments[isSwapped ? at + 1 : at], arguments[isSwapped ? at : at + 1]);
     }
 
-    /// <summary>Where the range lies among all members, and how many it has.</summary>
+    /// <summary>Returns the ascending rank at which the range starts, and its number of members.</summary>
     public readonly (int First, int Count) Locate(ElementReader members)
     {
         if (_by == RangeBy.Index)
@@ -101,7 +101,9 @@ internal ref struct MemberRange
         return Limit(first, end);
     }
 
-    /// <summary>Members in front of a score, or also of those that have it.</summary>
+    /// <summary>
+    /// Returns the number of members below a score, optionally including those with exactly that score.
+    /// </summary>
     private static int RankOf(in ElementReader members, double score, bool isBehind) =>
         isBehind && double.IsPositiveInfinity(score) ? members.Left : members.RankOf(isBehind ? Math.BitIncrement(score) : score, default);
 
@@ -140,7 +142,10 @@ internal ref struct MemberRange
             case RangeBy.Index:
                 return ArgumentText.TryInteger(least, out _start) && ArgumentText.TryInteger(greatest, out _stop) ? default : CommandErrors.NotInteger;
             case RangeBy.Score:
-                return TryScore(least, out _least, out _isLeastOut) && TryScore(greatest, out _greatest, out _isGreatestOut) ? default : "ERR min or max is not a float"u8;
+                return TryScore(least, out _least, out _isLeastOut)
+                    && TryScore(greatest, out _greatest, out _isGreatestOut)
+                    ? default
+                    : "ERR min or max is not a float"u8;
             default:
                 _first = least;
                 _last = greatest;
@@ -154,7 +159,8 @@ internal ref struct MemberRange
         return ArgumentText.TryDouble(isOut ? text[1..] : text, out score);
     }
 
-    private static bool IsName(ReadOnlySpan<byte> text) => text.SequenceEqual("-"u8) || text.SequenceEqual("+"u8) || text.StartsWith("["u8) || text.StartsWith("("u8);
+    private static bool IsName(ReadOnlySpan<byte> text) =>
+        text.SequenceEqual("-"u8) || text.SequenceEqual("+"u8) || text.StartsWith("["u8) || text.StartsWith("("u8);
 
     private readonly (int First, int Count) LocateIndexes(int length)
     {
@@ -170,7 +176,7 @@ internal ref struct MemberRange
         ? member.Score > _greatest || (_isGreatestOut && member.Score == _greatest)
         : Order(member.Name, _last) is var order && (order > 0 || (order == 0 && _last[0] == '('));
 
-    /// <summary>Of a name beside a bound.</summary>
+    /// <summary>Compares a member's name with a lexicographic bound.</summary>
     private static int Order(ReadOnlySpan<byte> name, ReadOnlySpan<byte> bound) => bound[0] switch
     {
         (byte)'-' => 1,

@@ -31,14 +31,20 @@ internal static class MergeCommands
         Store("zdiffstore", "6.2.0", Keys, Combination.Difference,
             "Like ZDIFF, but writes the result to the destination key.")
             with { EventsOfPlan = PlanEvents.OnFirstKey },
-        ScoreCommands.Family.Plan("zintercard", -3, "7.0.0", Keys + " [LIMIT limit]", static () => new Plan(Combination.Intersection, 1, isCounting: true), Counted, ["RO access"],
+        ScoreCommands.Family.Plan("zintercard", -3, "7.0.0", Keys + " [LIMIT limit]",
+            static () => new Plan(Combination.Intersection, 1, isCounting: true), Counted, ["RO access"],
             "Counts the members that are in every one of the sorted sets, up to an optional limit.",
             check: static (request, reply) => CountedKeys.CheckCardinality(request, reply)),
-        ScoreCommands.Family.Plan("zrangestore", -5, "6.2.0", "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", static () => new RangePlan(), KeyPositions.Two, ["OW update", "RO access"],
+        ScoreCommands.Family.Plan("zrangestore", -5, "6.2.0",
+            "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+            static () => new RangePlan(), KeyPositions.Two, ["OW update", "RO access"],
             "Like ZRANGE, but writes the result to the destination key.",
             isWrite: true, check: CheckRange) with { EventsOfPlan = PlanEvents.OnFirstKey, IsTransaction = static _ => true },
         ScoreCommands.Family.Plan("zmpop", -4, "7.0.0", Keys + " <MIN | MAX> [COUNT count]",
-            static () => new FirstKeyPlan(static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax", hasScores: true), Counted, ["RW access delete"],
+            static () => new FirstKeyPlan(
+                static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
+                hasScores: true),
+            Counted, ["RW access delete"],
             "Pops up to count of the lowest- or highest-scoring members from the first non-empty sorted set.",
             isWrite: true, grows: false,
             check: static (request, reply) => FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply))
@@ -46,7 +52,8 @@ internal static class MergeCommands
     ];
 
     private static CommandSpec Make(string name, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
-        name, -3, "6.2.0", syntax, () => new Plan(combination, 1), Counted, ["RO access"], summary, check: (request, reply) => MergeOptions.Accepts(request, 1, combination, reply));
+        name, -3, "6.2.0", syntax, () => new Plan(combination, 1), Counted, ["RO access"], summary,
+        check: (request, reply) => MergeOptions.Accepts(request, 1, combination, reply));
 
     private static CommandSpec Store(string name, string since, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
         name, -4, since, "destination " + syntax, () => new Plan(combination, 2), Stored, ["OW update", "RO access"], summary, isWrite: true,
@@ -65,9 +72,9 @@ internal static class MergeCommands
         return error.IsEmpty;
     }
 
-    /// <param name="combination">What is made of the sets.</param>
-    /// <param name="countAt">Where the number of keys stands; behind a first key the result is stored.</param>
-    /// <param name="isCounting">Only how many members there are is of interest.</param>
+    /// <param name="combination">The set operation.</param>
+    /// <param name="countAt">The argument position of numkeys. It is 2 if a destination key precedes it.</param>
+    /// <param name="isCounting">Whether to return only the number of members.</param>
     private sealed class Plan(Combination combination, int countAt, bool isCounting = false) : CollectionsPlan
     {
         protected override bool ReadsSubsets => combination != Combination.Union;
@@ -109,7 +116,10 @@ internal static class MergeCommands
             context.Finish();
         }
 
-        /// <summary>As Redis does, the smallest set first: the order shows in sums of fractions, and of what is infinite.</summary>
+        /// <summary>
+        /// Orders the sets from smallest to largest, as Redis does, because the order affects rounding and sums of
+        /// infinities.
+        /// </summary>
         private int[] OrderOf(MovedRow?[] rows)
         {
             IEnumerable<int> order = Enumerable.Range(0, rows.Length);
@@ -130,7 +140,7 @@ internal static class MergeCommands
             while (members.MoveNext())
             {
                 double score = (usesScores ? members.Score : 1) * weight;
-                score = double.IsNaN(score) ? 0 : score; // nothing of what is infinite
+                score = double.IsNaN(score) ? 0 : score; // 0 times infinity is 0, as in Redis
                 int place = number == 0 ? -1 : result.Find(members.Name);
                 if (combination == Combination.Difference && number > 0)
                 {

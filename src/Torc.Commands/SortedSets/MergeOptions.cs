@@ -15,12 +15,12 @@ internal enum Aggregate
     Count,
 }
 
-/// <summary>The arguments of ZUNION and its kin, from the number of keys on.</summary>
+/// <summary>The arguments of ZUNION, ZINTER, ZDIFF and their STORE variants, starting at numkeys.</summary>
 internal struct MergeOptions
 {
     private int _weightsAt;
 
-    /// <summary>Where the first key stands.</summary>
+    /// <summary>The argument position of the first source key.</summary>
     public int KeysAt { readonly get; private set; }
 
     public int Keys { readonly get; private set; }
@@ -29,10 +29,10 @@ internal struct MergeOptions
 
     public bool WithScores { readonly get; private set; }
 
-    /// <param name="request">Of the command.</param>
-    /// <param name="at">Where the number of keys stands.</param>
-    /// <param name="combination">A difference has neither weights nor an aggregate.</param>
-    /// <param name="reply">For the error.</param>
+    /// <param name="request">The command to validate.</param>
+    /// <param name="at">The argument position of numkeys.</param>
+    /// <param name="combination">The set operation. A difference accepts neither WEIGHTS nor AGGREGATE.</param>
+    /// <param name="reply">Receives the error.</param>
     public static bool Accepts(Request request, int at, Combination combination, ByteWriter reply)
     {
         CommandBuffer arguments = request.Arguments;
@@ -77,7 +77,7 @@ internal struct MergeOptions
         return true;
     }
 
-    /// <summary>Of a set, by its place among the keys.</summary>
+    /// <summary>Returns the weight of the source key with the given index.</summary>
     public readonly double Weight(CommandBuffer arguments, int key)
     {
         double weight = 1;
@@ -85,10 +85,10 @@ internal struct MergeOptions
         return weight;
     }
 
-    /// <summary>Of two scores. Two infinities that have no sum make 0, as in Redis.</summary>
+    /// <summary>Aggregates two scores. The sum of opposite infinities is 0, as in Redis.</summary>
     public readonly double Join(double left, double right) => Aggregate switch
     {
-        Aggregate.Least => right < left ? right : left, // where the right one is no number, the left one stays
+        Aggregate.Least => right < left ? right : left, // keeps left if right is NaN
         Aggregate.Greatest => right > left ? right : left,
         _ => double.IsNaN(left + right) ? 0 : left + right,
     };

@@ -35,7 +35,7 @@ internal static class RangeCommands
             "Removes the members that sort between min and max. All members must have the same score."),
     ];
 
-    /// <summary>Writes members as ZRANGE does: with scores a RESP3 client gets pairs.</summary>
+    /// <summary>Writes members as ZRANGE does. With scores, a RESP3 client gets nested member-score pairs.</summary>
     public static void Answer(ByteWriter reply, ElementReader members, int count, bool withScores, RespProtocol protocol)
     {
         bool isNested = withScores && protocol == RespProtocol.Resp3;
@@ -57,11 +57,13 @@ internal static class RangeCommands
     {
         bool isOpen = name == "zrange";
         return ScoreCommands.Family.Read(
-            name, -4, since, syntax, (in ReadContext context) => OnRange(context, by, isReversed, isOpen), summary, check: (request, reply) => CheckRange(request, 2, by, isReversed, isOpen, reply));
+            name, -4, since, syntax, (in ReadContext context) => OnRange(context, by, isReversed, isOpen), summary,
+            check: (request, reply) => CheckRange(request, 2, by, isReversed, isOpen, reply));
     }
 
     private static CommandSpec Count(string name, string since, RangeBy by, string summary) => ScoreCommands.Family.Read(
-        name, 4, since, "key min max", (in ReadContext context) => OnCount(context, by), summary, isFast: true, check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
+        name, 4, since, "key min max", (in ReadContext context) => OnCount(context, by), summary, isFast: true,
+        check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
 
     private static CommandSpec Remove(string name, string since, string syntax, RangeBy by, string summary) => ScoreCommands.Family.Change(
         name, 4, since, syntax, (ref WriteContext context) => OnRemove(ref context, by), "RW delete", summary, isFast: false, grows: false,
@@ -92,7 +94,7 @@ internal static class RangeCommands
         context.Reply.ArrayHeader(range.WithScores && !isNested ? count * 2 : count);
         if (members.IsPaged)
         {
-            // A table would keep a copy of every member.
+            // Seek to each member, because an ElementTable would keep a copy of every member that it reads from disk.
             for (int rank = first + count - 1; rank >= first; rank--)
             {
                 ElementReader member = members;

@@ -22,7 +22,8 @@ internal static class ScoreCommands
             "Adds a number to a member's score and returns the result. A missing member starts at 0.",
             check: CheckIncrement)
             with { Event = "zincr", ElementName = ^1 },
-        Family.Change("zrem", -3, "1.2.0", "key member [member ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.SortedSet), "RW delete",
+        Family.Change("zrem", -3, "1.2.0", "key member [member ...]",
+            static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.SortedSet), "RW delete",
             "Removes members from a sorted set. Removing the last member deletes the key.", grows: false)
             with { ElementName = 2 },
         Pop("zpopmin", fromEnd: false, "Pops the member with the lowest score, or up to count such members."),
@@ -35,7 +36,8 @@ internal static class ScoreCommands
             with { ElementName = 2 },
         Rank("zrank", isReversed: false, "Reports a member's position, counting from 0 at the lowest score."),
         Rank("zrevrank", isReversed: true, "Reports a member's position, counting from 0 at the highest score."),
-        Family.Read("zrandmember", -2, "6.2.0", "key [count [WITHSCORES]]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.SortedSet),
+        Family.Read("zrandmember", -2, "6.2.0", "key [count [WITHSCORES]]",
+            static (in ReadContext context) => RandomElements.Answer(context, RowKind.SortedSet),
             "Picks set members at random. A positive count picks distinct members, and a negative count allows "
                 + "repeats.",
             tips: CommandTips.Changing, check: CheckRandom),
@@ -47,7 +49,8 @@ internal static class ScoreCommands
     ];
 
     private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Change(
-        name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete", summary, grows: false, check: PoppedCount.Check);
+        name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete",
+        summary, grows: false, check: PoppedCount.Check);
 
     private static CommandSpec Rank(string name, bool isReversed, string summary)
     {

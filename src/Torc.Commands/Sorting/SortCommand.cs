@@ -29,7 +29,10 @@ internal static class SortCommand
         Arity = -2,
         Kind = CommandKind.Plan,
         MakePlan = () => new Plan(mayStore),
-        IsTransaction = mayStore ? static arguments => SortOptions.TryParse(arguments, mayStore: true, out SortOptions options).IsEmpty && options.StoreAt > 0 : null,
+        IsTransaction = mayStore
+            ? static arguments => SortOptions.TryParse(arguments, mayStore: true, out SortOptions options).IsEmpty
+            && options.StoreAt > 0
+            : null,
         Check = (request, reply) => Check(request, mayStore, reply),
         Flags = CommandFlags.MovableKeys | (mayStore ? CommandFlags.Write | CommandFlags.DenyOutOfMemory : CommandFlags.ReadOnly),
         Keys = mayStore ? KeyPositions.One with { FindLast = FindDestination } : KeyPositions.One,
@@ -51,8 +54,11 @@ internal static class SortCommand
     private static bool Check(Request request, bool mayStore, ByteWriter reply)
     {
         ReadOnlySpan<byte> error = SortOptions.TryParse(request.Arguments, mayStore, out SortOptions options);
-        if (error.IsEmpty && (options.By is not null || options.Get.Count > 0) && request.Session?.Login.User.MayReadAllKeysWith(request.Spec, request.Arguments) == false)
-            error = options.By is not null ? "ERR BY option of SORT denied due to insufficient ACL permissions."u8 : "ERR GET option of SORT denied due to insufficient ACL permissions."u8;
+        if (error.IsEmpty && (options.By is not null || options.Get.Count > 0)
+            && request.Session?.Login.User.MayReadAllKeysWith(request.Spec, request.Arguments) == false)
+            error = options.By is not null
+                ? "ERR BY option of SORT denied due to insufficient ACL permissions."u8
+                : "ERR GET option of SORT denied due to insufficient ACL permissions."u8;
         if (!error.IsEmpty)
             reply.Error(error);
         return error.IsEmpty;
@@ -66,13 +72,13 @@ internal static class SortCommand
         Store,
     }
 
-    /// <param name="mayStore">It knows STORE.</param>
+    /// <param name="mayStore">Whether the command accepts STORE.</param>
     private sealed class Plan(bool mayStore) : PartsPlan
     {
         private readonly List<byte[]> _elements = [];
         private SortOptions _options = null!;
         private Step _step;
-        private byte[]?[] _found = []; // weights, then answers
+        private byte[]?[] _found = []; // first the BY weights, and later the GET values
         private RowKind _kind;
         private MovedRow? _result;
         private int _count;
@@ -104,7 +110,7 @@ internal static class SortCommand
             }
         }
 
-        /// <summary>A key of another kind says nothing of an element.</summary>
+        /// <summary>As in Redis, a BY or GET key of the wrong type counts as missing.</summary>
         protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _step is Step.ReadWeights or Step.ReadAnswers && reply.StartsWith("-WRONGTYPE"u8);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -151,7 +157,7 @@ internal static class SortCommand
                 _elements.Add(elements.Name.ToArray());
         }
 
-        /// <summary>Sorts, cuts, and asks for what is to be given of each element.</summary>
+        /// <summary>Sorts the elements, applies LIMIT, and requests the GET values of the remaining elements.</summary>
         private void Arrange(PlanContext context)
         {
             if (!TrySort())
@@ -250,9 +256,9 @@ internal static class SortCommand
         }
     }
 
-    /// <param name="Number">By what elements are sorted, unless by text.</param>
-    /// <param name="Text">The same; null for a missing one, which comes first.</param>
-    /// <param name="Element">Decides between equal ones.</param>
+    /// <param name="Number">The numeric weight, which is 0 with ALPHA.</param>
+    /// <param name="Text">The weight with ALPHA. A missing weight is null, and sorts first.</param>
+    /// <param name="Element">The element itself, which breaks ties.</param>
     /// <param name="Position">The element's index before sorting.</param>
     private readonly record struct SortKey(double Number, byte[]? Text, byte[] Element, int Position)
     {

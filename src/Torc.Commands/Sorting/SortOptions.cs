@@ -9,7 +9,7 @@ internal sealed class SortOptions
 {
     public LookedUpKey? By { get; private set; }
 
-    /// <summary>BY a name without an asterisk: the elements stay in their order.</summary>
+    /// <summary>Whether the BY pattern has no asterisk, which disables sorting.</summary>
     public bool KeepsOrder { get; private set; }
 
     public List<LookedUpKey> Get { get; } = [];
@@ -20,13 +20,13 @@ internal sealed class SortOptions
 
     public long Offset { get; private set; }
 
-    /// <summary>Below 0: all.</summary>
+    /// <summary>The count of LIMIT. A negative count means all elements.</summary>
     public long Count { get; private set; } = -1;
 
-    /// <summary>Where the destination stands; 0 without one.</summary>
+    /// <summary>The argument position of the STORE destination, or 0 without STORE.</summary>
     public int StoreAt { get; private set; }
 
-    /// <summary>The error, empty when there is none.</summary>
+    /// <summary>Parses the options. Returns the error, or an empty span on success.</summary>
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool mayStore, out SortOptions options, int from = 0)
     {
         options = new SortOptions();
@@ -59,7 +59,7 @@ internal sealed class SortOptions
         return default;
     }
 
-    /// <summary>What is left of so many elements.</summary>
+    /// <summary>Returns the range that LIMIT selects from a collection of the given length.</summary>
     public (int First, int Count) Limit(int length)
     {
         int first = (int)Math.Clamp(Offset, 0, length);
@@ -93,7 +93,10 @@ internal sealed class LookedUpKey
 
     public bool IsElement { get; }
 
-    /// <summary>Asks for what belongs to an element; without an asterisk nothing does.</summary>
+    /// <summary>
+    /// Requests the key or hash field that the pattern names for an element. A pattern without an asterisk requests the
+    /// empty key name.
+    /// </summary>
     public void Ask(PlanContext context, ReadOnlySpan<byte> element)
     {
         Request request = context.NewRequest(_field.Length > 0 ? "hget" : "get");

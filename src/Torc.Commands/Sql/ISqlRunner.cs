@@ -13,23 +13,29 @@ public sealed record RunningStatement(long Client, long ElapsedMs, long RowsRead
 /// </summary>
 public interface ISqlRunner
 {
-    /// <summary>Null: the call will be answered. Otherwise the text of an error.</summary>
+    /// <summary>
+    /// Starts a statement. Returns null if the call will be answered later, and otherwise an error message.
+    /// </summary>
     string? Begin(SqlCall call);
 
-    /// <summary>What the client runs is to end soon, with an error. False: it runs nothing.</summary>
+    /// <summary>
+    /// Requests that a client's running statement end with an error. Returns false if the client has none.
+    /// </summary>
     bool TryCancel(long client);
 
     IReadOnlyList<RunningStatement> RunningOf(string user);
 }
 
-/// <summary>One TORC.SQL, with what its connection was like when it came.</summary>
-/// <param name="Session">To be used only by who owns it.</param>
+/// <summary>One TORC.SQL call, with a snapshot of its connection's settings.</summary>
+/// <param name="Session">The calling connection, which only its owning thread may use.</param>
 /// <param name="Arguments">The statement, then its parameters.</param>
-public sealed record SqlCall(Session Session, byte[][] Arguments, RespProtocol Protocol, Identity Identity, ConsistencyLevel? ReadLevel, ConsistencyLevel? WriteLevel)
+public sealed record SqlCall(
+    Session Session, byte[][] Arguments, RespProtocol Protocol, Identity Identity,
+    ConsistencyLevel? ReadLevel, ConsistencyLevel? WriteLevel)
 {
     internal byte[]? Reply { get; private set; }
 
-    /// <summary>By the owner of the session.</summary>
+    /// <summary>Delivers the reply. Only the thread that owns the session may call this.</summary>
     public void Answer(byte[] reply, Instant now)
     {
         Reply = reply;

@@ -28,15 +28,26 @@ internal sealed class RowsPlan(bool isOfIndex) : CommandPlan, IUnblockable
         CommandBuffer arguments = context.Arguments;
         IReadOnlyList<ushort> all = context.Session.Node.AllPartitions;
         if (!ArgumentText.TryInteger(arguments[RangeAt], out long first) || !ArgumentText.TryInteger(arguments[RangeAt + 1], out long count)
-            || !ArgumentText.TryInteger(arguments[RangeAt + 2], out long timeoutMs) || first < 0 || count < 1 || first > all.Count - count || timeoutMs is < 1 or > int.MaxValue)
+            || !ArgumentText.TryInteger(arguments[RangeAt + 2], out long timeoutMs)
+            || first < 0 || count < 1 || first > all.Count - count || timeoutMs is < 1 or > int.MaxValue)
         {
             context.Reply.Error(RowsQuery.NoScan);
             context.Finish();
             return;
         }
-        var terms = new GatherOptions((int)timeoutMs) { TimeLimit = "sql-timeout-ms", Partitions = count == all.Count ? null : [.. all.Skip((int)first).Take((int)count)] };
+        var terms = new GatherOptions((int)timeoutMs)
+        {
+            TimeLimit = "sql-timeout-ms",
+            Partitions = count == all.Count ? null : [.. all.Skip((int)first).Take((int)count)]
+        };
         if (isOfIndex && NamedIndex.Find(context.Session, context.Call, context.Reply, NameAt) is { } index)
-            terms = terms with { Subject = index.Revision, IsOutdated = () => NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision != index.Revision };
+            terms = terms with
+            {
+                Subject = index.Revision,
+                IsOutdated = () =>
+                    NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision
+                    != index.Revision
+            };
         else if (!isOfIndex && context.Session.Login.TryAdmitPrefix(context.Call, arguments[NameAt], KeyRights.Read, context.Reply))
             terms = terms with { Spreads = true, ComparesFirst = true };
         else

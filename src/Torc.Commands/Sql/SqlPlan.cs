@@ -29,7 +29,10 @@ internal sealed class SqlPlan : CommandPlan, IUnblockable
         context.Finish();
     }
 
-    /// <summary>Without an answer it is CLIENT UNBLOCK. Only the runner knows whether the statement can still be ended.</summary>
+    /// <summary>
+    /// Writes the runner's reply. If there is none yet, the caller is CLIENT UNBLOCK, and this only requests
+    /// cancellation, because only the runner knows whether the statement can still be stopped.
+    /// </summary>
     public void Unblock(bool withError)
     {
         if (_call.Reply is not { } reply)
@@ -42,7 +45,8 @@ internal sealed class SqlPlan : CommandPlan, IUnblockable
         _context.Finish();
     }
 
-    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => throw new InvariantException("a plan without requests got a reply");
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+        throw new InvariantException("a plan without requests got a reply");
 
     public override void OnClosed(PlanContext context) => context.Session.Host.Sql!.TryCancel(context.Session.Id);
 }

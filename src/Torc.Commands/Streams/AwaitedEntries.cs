@@ -13,7 +13,9 @@ internal static class AwaitedEntries
 {
     private const int ChecksPerIdleTime = 10, RetryMsMin = 25, RetryMsMax = 1_000;
 
-    /// <param name="wordFrom">Where the word STREAMS may stand at the earliest.</param>
+    /// <param name="wordFrom">
+    /// The first argument position at which STREAMS can appear: 1 for XREAD, and 4 for XREADGROUP.
+    /// </param>
     public static Blocking Of(int wordFrom) =>
         new(RowKind.Stream, KeyPositions.Behind("STREAMS", wordFrom), TimeoutMs, Narrow)
         {
@@ -47,7 +49,10 @@ internal static class AwaitedEntries
         one.Add(arguments[key + options.KeyCount]);
     }
 
-    /// <summary>What came last is known now; later <c>$</c> would mean what comes.</summary>
+    /// <summary>
+    /// Replaces <c>$</c> and <c>+</c> with the stream's current last ID before blocking. Otherwise a retry would
+    /// resolve them again, and skip entries that were added during the wait.
+    /// </summary>
     private static void FixIds(CommandBuffer arguments, Transaction unit, byte keyspace, CommandBuffer later)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);

@@ -11,7 +11,7 @@ internal static class ClaimCommands
     private const int IdsAt = 5;
     private const long CountDefault = 100, CountMax = long.MaxValue / 16;
 
-    /// <summary>XAUTOCLAIM looks at so many pending entries for each that it may claim.</summary>
+    /// <summary>XAUTOCLAIM scans at most COUNT times this many pending entries.</summary>
     private const long LooksForEach = 10;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -31,10 +31,10 @@ internal static class ClaimCommands
 
     private struct Options
     {
-        public int IdsEnd; // behind the last id
+        public int IdsEnd; // the argument position after the last ID
         public long IdleMs;
         public long? DeliveredMs;
-        public long Deliveries; // -1: one more than before
+        public long Deliveries; // RETRYCOUNT, or -1 to increment the delivery count as usual
         public bool Forces, GivesIds, KeepsDeleted;
         public StreamId LastId;
     }
@@ -156,7 +156,10 @@ internal static class ClaimCommands
         return claimed;
     }
 
-    /// <summary>False: the reply became too long, and is an error; nothing may be changed then.</summary>
+    /// <summary>
+    /// Writes the entries or their IDs. Returns false if the reply exceeded the size limit and became an error, in
+    /// which case the caller must not store its changes.
+    /// </summary>
     private static bool TryAnswer(
         in WriteContext context, in StreamView stream, List<StreamId> ids, bool givesIds, int start)
     {
@@ -240,8 +243,10 @@ internal static class ClaimCommands
         group.Dispose();
     }
 
-    /// <returns>The pending entry to go on with; zero behind the last.</returns>
-    private static StreamId Claim(in StreamView stream, StreamGroup group, int consumer, in AutoOptions options, long nowMs, List<StreamId> claimed, List<StreamId> gone)
+    /// <returns>The ID at which the next scan continues, or 0-0 if the scan is complete.</returns>
+    private static StreamId Claim(
+        in StreamView stream, StreamGroup group, int consumer, in AutoOptions options, long nowMs,
+        List<StreamId> claimed, List<StreamId> gone)
     {
         var finder = new StreamFinder(stream);
         Span<PendingEntry> pending = group.Pending;

@@ -148,7 +148,7 @@ internal static class EntryCommands
     private struct LastIdOptions
     {
         public StreamId LastId, RemovedId;
-        public long Added; // -1: as before
+        public long Added; // ENTRIESADDED, or -1 to keep the current value
     }
 
     private static bool CheckSetId(Request request, ByteWriter reply)

@@ -23,7 +23,8 @@ internal static class EntryRangeCommands
     }
 
     private static CommandSpec Make(string name, string syntax, bool isReversed, string summary) => EntryCommands.Family.Read(
-        name, -4, "5.0.0", syntax, (in ReadContext context) => OnRange(context, isReversed), summary, check: (request, reply) => CheckRange(request, isReversed, reply));
+        name, -4, "5.0.0", syntax, (in ReadContext context) => OnRange(context, isReversed), summary,
+        check: (request, reply) => CheckRange(request, isReversed, reply));
 
     private static bool CheckRange(Request request, bool isReversed, ByteWriter reply)
     {

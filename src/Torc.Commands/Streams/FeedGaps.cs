@@ -8,8 +8,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Streams;
 
 /// <summary>
-/// Answers FEEDGAP where the reader of a feed would otherwise skip entries silently. Each method returns true if it has
-/// written an error, and never does so for an ordinary stream.
+/// Replies with FEEDGAP where the reader of a change feed's stream would otherwise skip entries silently. Each method
+/// returns true if it has written an error, and never does so for an ordinary stream.
 /// </summary>
 internal readonly struct FeedGaps
 {
@@ -31,7 +31,10 @@ internal readonly struct FeedGaps
 
     private string Key => GroupAccess.Shown(_request.Key);
 
-    /// <summary>A request has the database's number in a transaction, and otherwise its place.</summary>
+    /// <summary>
+    /// Compares both numbers, because a request carries the database number inside a transaction, and otherwise the
+    /// storage keyspace to which that database is mapped.
+    /// </summary>
     private bool IsInOtherDatabase =>
         _feed is not null && _request.Keyspace != _feed.Database && _request.Keyspace != _feed.Place;
 
@@ -43,11 +46,16 @@ internal readonly struct FeedGaps
 
     public bool RefusesDropped() => _isDropped && Refuse(FeedStreamGuard.DroppedError(_request.Key));
 
-    /// <summary>For XGROUP, whose MKSTREAM would put a stream that never gets entries in the feed's place.</summary>
+    /// <summary>
+    /// Refuses a feed's stream that does not exist here, because XGROUP MKSTREAM would create a stream with that name
+    /// that never gets entries.
+    /// </summary>
     public bool RefusesMissing() => RefusesDropped() || (_feed is not null && !_isLive && Refuse(
         $"ERR '{Key}' does not exist here; select database {_feed.Database}, and wait until the feed has started"));
 
-    /// <summary>For a read of the entries after a position.</summary>
+    /// <summary>
+    /// Refuses a read of the entries after a position, if some are missing or the feed is broken or dropped.
+    /// </summary>
     public bool RefusesAfter(StreamId position, in StreamView stream) =>
         (IsInOtherDatabase ? RefusesMissing() : RefusesDropped()) || RefusesBroken()
         || (HasGapAfter(position, stream) && Refuse(
@@ -55,8 +63,9 @@ internal readonly struct FeedGaps
             + $"continue after {FeedStream.StartOf(_feed!, stream)} or a later entry"));
 
     /// <summary>
-    /// For a position that claims to be an entry's ID. If the stream lacks that entry, it has lost its end since the
-    /// consumer read it. Below a quorum, a position after the last ID may only mean that the replica is behind.
+    /// Refuses a position that should be an entry's ID but is not, because the stream has then lost its newest entries
+    /// since the consumer read them. At read levels below a quorum, a position after the last ID is accepted, because
+    /// the replica may just be behind.
     /// </summary>
     public bool RefusesUnknown(StreamId position, in StreamView stream)
     {
@@ -70,12 +79,14 @@ internal readonly struct FeedGaps
             + $"copy of the keys, and continue after {stream.LastId}");
     }
 
-    /// <summary>For a range that includes its first ID. A range from 0 asks for whatever is retained.</summary>
+    /// <summary>
+    /// Checks a range that includes its first ID. A range from 0 asks for all retained entries, so it has no gap.
+    /// </summary>
     public bool RefusesFrom(StreamId first, in StreamView stream) => first == StreamId.Zero || _feed is null
         ? RefusesDropped()
         : RefusesAfter(first == FeedStream.OriginOf(_feed) ? StreamId.Zero : first.Previous, stream);
 
-    /// <summary>For XREADGROUP, which reads new entries if the position is the highest ID.</summary>
+    /// <summary>Checks an XREADGROUP. The highest possible ID as its position stands for reading new entries.</summary>
     public bool RefusesGroupRead(
         StreamGroup group, ReadOnlySpan<byte> consumer, StreamId position, bool claims, in StreamView stream)
     {
@@ -96,7 +107,9 @@ internal readonly struct FeedGaps
             : claims && RefusesPending(group, StreamId.Zero, StreamId.Max, stream);
     }
 
-    /// <summary>For a command that reads or claims the pending entries in a range, of one consumer or of all.</summary>
+    /// <summary>
+    /// Refuses to read or claim a range of pending entries, of one consumer or of all, if any of them has been trimmed.
+    /// </summary>
     public bool RefusesPending(StreamGroup group, StreamId from, StreamId to, in StreamView stream, int? owner = null)
     {
         foreach (ref readonly PendingEntry entry in _feed is null ? [] : group.Pending[group.PendingFrom(from)..])

@@ -7,10 +7,12 @@ namespace Torc.Commands.Streams;
 /// <summary>The extra sections of XINFO STREAM FULL: entries, groups, consumers and pending entries.</summary>
 internal static class FullStreamReply
 {
-    /// <param name="reply">Behind the numbers of the stream.</param>
-    /// <param name="start">Where the reply began.</param>
+    /// <param name="reply">The reply, which already contains the stream's summary fields.</param>
+    /// <param name="start">The offset at which the reply began, for checking its size.</param>
     /// <param name="stream">The stream.</param>
-    /// <param name="countMax">Entries, and pending ones of each group and of each consumer.</param>
+    /// <param name="countMax">
+    /// The limit on listed entries, and on the pending entries listed for each group and consumer.
+    /// </param>
     /// <param name="request">The client's command.</param>
     public static void Write(ByteWriter reply, int start, in StreamView stream, int countMax, Request request)
     {
@@ -55,7 +57,9 @@ internal static class FullStreamReply
         }
     }
 
-    /// <summary>Of one consumer, or of all with their names.</summary>
+    /// <summary>
+    /// Writes one consumer's pending entries or, if the consumer is -1, all of the group's with their owners.
+    /// </summary>
     private static void Pending(ByteWriter reply, StreamGroup group, int consumer, int countMax)
     {
         bool isOfAll = consumer < 0;

@@ -11,21 +11,25 @@ internal static class GroupAccess
     private static readonly byte ConsumerCreated = KeyEvents.Find("xgroup-createconsumer");
 
     /// <summary>
-    /// A consumer that asks again and again and gets nothing is noted as seen so often: each note is a change that goes to all copies.
+    /// The seen time of a consumer that polls without getting entries is stored only at this interval, because each
+    /// update is a replicated write.
     /// </summary>
     private const long SeenApartMs = 10_000;
 
-    /// <summary>Of a name in an error.</summary>
+    /// <summary>The maximum length of a name that is quoted in an error.</summary>
     private const int ShownBytesMax = 1024;
 
-    /// <summary>The group of a name; null when there is none.</summary>
+    /// <summary>Opens a group by name. Returns null if it does not exist.</summary>
     public static StreamGroup? Find(in StreamView stream, ReadOnlySpan<byte> name)
     {
         StreamGroups groups = stream.GroupList;
         return groups.MoveTo(name) ? groups.Open() : null;
     }
 
-    /// <summary>Whether a new stream state has to be kept because the consumer is new, or was not seen for long.</summary>
+    /// <summary>
+    /// Finds or creates a consumer, and updates its seen time. Returns true if the group must be stored, because the
+    /// consumer is new or its stored seen time is outdated.
+    /// </summary>
     public static bool See(ref WriteContext context, StreamGroup group, ReadOnlySpan<byte> name, long nowMs, out int consumer)
     {
         consumer = group.FindConsumer(name);
@@ -41,7 +45,7 @@ internal static class GroupAccess
         return isLate;
     }
 
-    /// <summary>The stream has this group from now on. Null: it has none of the name.</summary>
+    /// <summary>Stores a group in the stream, or deletes the named group if <paramref name="group"/> is null.</summary>
     public static void Store(ref WriteContext context, scoped in StreamView stream, scoped ReadOnlySpan<byte> name, StreamGroup? group)
     {
         var edit = new StreamEdit(stream);
@@ -52,10 +56,10 @@ internal static class GroupAccess
     public static void NoGroup(this ByteWriter reply, ReadOnlySpan<byte> key, ReadOnlySpan<byte> group, string context = "") =>
         reply.Error($"NOGROUP No such key '{Shown(key)}' or consumer group '{Shown(group)}'{context}");
 
-    /// <summary>The same in the words of XGROUP and XINFO, for a key that is there.</summary>
+    /// <summary>Writes the NOGROUP error as XGROUP and XINFO word it, for a key that exists.</summary>
     public static void NoGroupOfKey(this ByteWriter reply, ReadOnlySpan<byte> key, ReadOnlySpan<byte> group) =>
         reply.Error($"NOGROUP No such consumer group '{Shown(group)}' for key name '{Shown(key)}'");
 
-    /// <summary>A client's word in an error, cut when it is very long.</summary>
+    /// <summary>Converts a client's argument to text for an error message, truncating it if it is very long.</summary>
     public static string Shown(ReadOnlySpan<byte> word) => word[..Math.Min(word.Length, ShownBytesMax)].Text();
 }

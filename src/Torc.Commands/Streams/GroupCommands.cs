@@ -25,7 +25,8 @@ internal static class GroupCommands
     [
         new()
         {
-            Name = "xgroup", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "stream", Since = "5.0.0", Syntax = "<subcommand> [argument ...]",
+            Name = "xgroup", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "stream",
+            Since = "5.0.0", Syntax = "<subcommand> [argument ...]",
             Summary = "Groups the subcommands that manage a stream's consumer groups.",
             Subcommands =
             [
@@ -53,7 +54,9 @@ internal static class GroupCommands
         public long EntriesRead;
     }
 
-    private static CommandSpec Make(string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary, bool grows, ArgumentCheck? check = null) =>
+    private static CommandSpec Make(
+        string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
+        bool grows, ArgumentCheck? check = null) =>
         EntryCommands.Family.Change(
             "xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows,
             check: check) with
@@ -91,7 +94,10 @@ internal static class GroupCommands
         return null;
     }
 
-    /// <summary>The stream of the key; false, with the error written, when there is none.</summary>
+    /// <summary>
+    /// Opens the key's stream. Writes an error and returns false if the key has another type, or is missing and may not
+    /// be created.
+    /// </summary>
     private static bool TryStream(scoped ref WriteContext context, bool makesStream, out StreamView stream)
     {
         if (!context.TryStream(out stream))
@@ -100,11 +106,14 @@ internal static class GroupCommands
             return false;
         if (context.IsLive || makesStream)
             return true;
-        context.Reply.Error("ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically."u8);
+        context.Reply.Error(
+            "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically."u8);
         return false;
     }
 
-    /// <summary>The same with a group of it.</summary>
+    /// <summary>
+    /// Opens the key's stream and the named group. Writes an error and returns null if either is missing.
+    /// </summary>
     private static StreamGroup? FindGroup(scoped ref WriteContext context, out StreamView stream)
     {
         if (!TryStream(ref context, makesStream: false, out stream))

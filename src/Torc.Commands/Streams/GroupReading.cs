@@ -11,11 +11,12 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal static class GroupReading
 {
-    /// <summary>Behind the error for a group that is not there.</summary>
+    /// <summary>The suffix of XREADGROUP's error for a missing group.</summary>
     public const string Words = " in XREADGROUP with GROUP option";
 
     private const string Meaningless =
-        " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ";
+        " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying "
+        + "a proper ID, or use the > ID to get new messages. The ";
 
     public static void OnRead(ref WriteContext context)
     {
@@ -49,7 +50,10 @@ internal static class GroupReading
         group.Dispose();
     }
 
-    /// <summary><c>&gt;</c> asks for new entries, and is the greatest id; any other asks for those behind it that the consumer has.</summary>
+    /// <summary>
+    /// Parses the ID argument. <c>&gt;</c> asks for new entries, and becomes the highest possible ID. Any other ID asks
+    /// for the consumer's pending entries after it.
+    /// </summary>
     public static bool TryParseAfter(ReadOnlySpan<byte> text, ByteWriter reply, out StreamId after)
     {
         after = StreamId.Max;
@@ -62,7 +66,9 @@ internal static class GroupReading
         return false;
     }
 
-    /// <returns>Whether anything was given; null: the reply became too long, and is an error.</returns>
+    /// <returns>
+    /// Whether any entry was delivered, or null if the reply exceeded the size limit and became an error.
+    /// </returns>
     private static bool? GiveNew(Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer, in ReadOptions options, long nowMs)
     {
         int countMax = StreamReplies.LimitOf(options.Count);
@@ -108,7 +114,10 @@ internal static class GroupReading
         return true;
     }
 
-    /// <summary>The entries that CLAIM takes over: released ones first, then those that were idle longest.</summary>
+    /// <summary>
+    /// Finds the entries that CLAIM takes over: first those released by XNACK, and then those that have been idle
+    /// longest.
+    /// </summary>
     private static PendingEntry[] FindIdle(
         in StreamView stream, StreamGroup group, long idleMs, int countMax, long nowMs)
     {
@@ -128,7 +137,10 @@ internal static class GroupReading
         return [.. found];
     }
 
-    /// <summary>Nearly always all pending entries are before the new ones. Not so when the group was set back.</summary>
+    /// <summary>
+    /// Reserves positions in the sorted pending list for the new entries. They can normally be appended, except after
+    /// XGROUP SETID has moved the group back.
+    /// </summary>
     private static void MakeRoom(StreamGroup group, StreamEntries entries, int count)
     {
         if (group.PendingFrom(group.LastId.Next) == group.Pending.Length)
@@ -139,8 +151,13 @@ internal static class GroupReading
         group.MakeRoom(ids);
     }
 
-    /// <summary>What the consumer got before and did not acknowledge. Of an entry that is gone it gets the id.</summary>
-    private static bool? GiveAgain(Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer, in ReadOptions options, StreamId after, long nowMs)
+    /// <summary>
+    /// Redelivers the consumer's unacknowledged entries, with only the ID for a deleted entry. Returns whether the
+    /// group changed, or null if the reply became too long.
+    /// </summary>
+    private static bool? GiveAgain(
+        Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer,
+        in ReadOptions options, StreamId after, long nowMs)
     {
         int start = reply.Length;
         ReadCommands.BeginAnswer(request, reply, options);

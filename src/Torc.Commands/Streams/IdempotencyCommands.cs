@@ -30,7 +30,8 @@ internal static class IdempotencyCommands
     /// <summary>Replies with the original entry's ID if an XADD repeats an earlier one.</summary>
     public static bool TryAnswerDuplicate(ref WriteContext context, scoped in StreamView stream, in TrimOptions options)
     {
-        // The source of a replay has decided by its own clock. It gives a new entry an ID, and a duplicate none.
+        // In an import, the source server has already detected duplicates by its own clock. It replicates a new entry
+        // with an explicit ID, and a duplicate with *.
         if (options.IsReplay && !context.Arguments[options.IdAt].Is("*"u8))
             return false;
         StreamProducers producers = ProducersOf(context, stream);

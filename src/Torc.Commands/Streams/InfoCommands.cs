@@ -22,7 +22,8 @@ internal static class InfoCommands
     [
         new()
         {
-            Name = "xinfo", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "stream", Since = "5.0.0", Syntax = "<subcommand> [argument ...]",
+            Name = "xinfo", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "stream",
+            Since = "5.0.0", Syntax = "<subcommand> [argument ...]",
             Summary = "Groups the subcommands that describe streams, groups and consumers.",
             Subcommands =
             [
@@ -161,7 +162,7 @@ internal static class InfoCommands
         group.Dispose();
     }
 
-    /// <summary>How far a group has come.</summary>
+    /// <summary>Writes a group's last delivered ID, its number of entries read, and its lag.</summary>
     internal static void Progress(ByteWriter reply, StreamGroup group, in StreamProgress progress, Request request)
     {
         RespProtocol protocol = request.Protocol;

@@ -5,7 +5,10 @@ namespace Torc.Commands.Streams;
 /// <summary>
 /// The ID argument of XADD: a full ID, only the milliseconds (<c>ms-*</c>), or fully automatic (<c>*</c>).
 /// </summary>
-/// <remarks>An id depends on the stream, the arguments and the instant, and is above all that the stream ever had: so ids grow also where the clock of the node before was ahead.</remarks>
+/// <remarks>
+/// A generated ID depends only on the stream, the arguments and the current time. It always exceeds the stream's last
+/// ID, so IDs increase even if the node that added the previous entry had a fast clock.
+/// </remarks>
 internal readonly record struct NewStreamId(StreamId? Given, bool HasNumber)
 {
     public static bool TryParse(ReadOnlySpan<byte> text, out NewStreamId id)
@@ -19,7 +22,7 @@ internal readonly record struct NewStreamId(StreamId? Given, bool HasNumber)
         return isValid;
     }
 
-    /// <summary>The id behind the last one; null when the given one is not above it.</summary>
+    /// <summary>Returns the new entry's ID, or null if the requested ID does not exceed the last one.</summary>
     public StreamId? After(StreamId last, long nowMs)
     {
         StreamId wanted = Given ?? new StreamId((ulong)nowMs, 0);

@@ -22,7 +22,7 @@ internal static class PendingCommands
     {
         public StreamId From, To;
         public long IdleMs;
-        public long Count; // -1: a summary is asked for
+        public long Count; // -1 requests the summary form
         public int ConsumerAt;
     }
 

@@ -50,7 +50,11 @@ internal static class ReadCommands
             "Checks whether a stream has a consumer group.") with { Flags = CommandFlags.Internal | CommandFlags.ReadOnly },
     ];
 
-    /// <summary>Requests say in one byte where their key stands, and it is found by the word before it. Where that is not enough a plan puts the words in order.</summary>
+    /// <summary>
+    /// Runs a nonblocking single-key call as a plain request, and any other call as a plan. A plain request stores its
+    /// key's position in one byte, and finds the key after the first STREAMS argument. If that does not work, the plan
+    /// rewrites the arguments in canonical order.
+    /// </summary>
     private static CommandKind KindOf(CommandBuffer arguments, int wordFrom, CommandKind ofOneKey)
     {
         bool isOne = ReadOptions.TryParse(arguments, out ReadOptions options).IsEmpty && options is { KeyCount: 1, KeysAt: <= byte.MaxValue, BlockMs: null };
@@ -90,7 +94,9 @@ internal static class ReadCommands
         context.Reply.Entries(stream.Entries(after.Next, StreamId.Max), StreamReplies.LimitOf(options.Count), start);
     }
 
-    /// <summary>The id behind which XREAD begins: <c>$</c> is the last one, and with <c>+</c> the last entry is given.</summary>
+    /// <summary>
+    /// Parses the ID after which XREAD begins. <c>$</c> stands for the last ID, and <c>+</c> returns the last entry.
+    /// </summary>
     private static ReadOnlySpan<byte> TryParseAfter(ReadOnlySpan<byte> text, in StreamView stream, out StreamId after)
     {
         after = stream.LastId;
@@ -108,7 +114,10 @@ internal static class ReadCommands
         return StreamIdText.TryParse(text, 0, out after) ? default : StreamIdText.Invalid;
     }
 
-    /// <summary>One stream with its entries, which are to follow. RESP3 clients get a map, others a list of pairs.</summary>
+    /// <summary>
+    /// Writes the reply header for one stream, after which the caller writes the entries. RESP3 clients get a map, and
+    /// others a list of pairs.
+    /// </summary>
     internal static void BeginAnswer(Request request, ByteWriter reply, in ReadOptions options)
     {
         if (request.Protocol == RespProtocol.Resp3)

@@ -8,16 +8,16 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal struct ReadOptions
 {
-    /// <summary>Entries of each stream; 0 for all.</summary>
+    /// <summary>COUNT: the maximum number of entries per stream, or 0 for all.</summary>
     public long Count { readonly get; private set; }
 
-    /// <summary>How long to wait when there is nothing: 0 for ever, null not at all.</summary>
+    /// <summary>BLOCK: how long to wait for entries. 0 waits indefinitely, and null does not wait.</summary>
     public long? BlockMs { readonly get; private set; }
 
-    /// <summary>Where the group's name stands, and behind it the consumer's; 0 without one.</summary>
+    /// <summary>The argument position of the group name, which the consumer name follows, or 0 without GROUP.</summary>
     public int GroupAt { readonly get; private set; }
 
-    /// <summary>What is given counts as acknowledged.</summary>
+    /// <summary>NOACK: delivered entries count as acknowledged immediately.</summary>
     public bool IsAcknowledged { readonly get; private set; }
 
     /// <summary>CLAIM: also deliver pending entries that have been idle for this long.</summary>
@@ -27,7 +27,7 @@ internal struct ReadOptions
 
     public int KeyCount { readonly get; private set; }
 
-    /// <returns>The error; empty without one.</returns>
+    /// <returns>The error, or an empty span on success.</returns>
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out ReadOptions options)
     {
         options = default;

@@ -16,12 +16,15 @@ internal sealed class ReadPlan : PartsPlan
     private ReadOptions _options;
     private PartReplies _replies = null!;
     private byte[]? _error;
-    private int _errorAt; // the key that it is about
+    private int _errorAt; // the index of the key that caused _error
     private bool _isLooking;
 
     private bool IsOfGroup => _options.GroupAt > 0;
 
-    /// <summary>XREAD asks for all keys at once, if they are not too many.</summary>
+    /// <summary>
+    /// XREAD can overlap with the connection's other commands if it has few enough keys to issue all its requests at
+    /// once.
+    /// </summary>
     public override bool IsExclusive(CommandBuffer arguments)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);
@@ -85,7 +88,8 @@ internal sealed class ReadPlan : PartsPlan
         else if (!isError && !_isLooking)
             _replies.Set(part, reply);
         int bytesMax = context.Session.Node.CommandReplyBytesMax;
-        if (_replies.Bytes <= bytesMax || IsOfGroup) // a group has already moved past these entries
+        // XREADGROUP has already recorded these entries as delivered, so it must return them.
+        if (_replies.Bytes <= bytesMax || IsOfGroup)
             return;
         _replies.Release();
         context.Reply.Error($"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer entries at a time");
@@ -116,13 +120,14 @@ internal sealed class ReadPlan : PartsPlan
         for (int part = 0; part < _replies.Count; part++)
         {
             if (HasEntries(part))
-                context.Reply.Write(_replies[part][(_replies[part].IndexOf("\r\n"u8) + 2)..]); // without the header of one stream
+                // Skip the outer header of the single-stream reply.
+                context.Reply.Write(_replies[part][(_replies[part].IndexOf("\r\n"u8) + 2)..]);
         }
         _replies.Release();
         context.Finish();
     }
 
-    /// <summary>As in Redis, the error is that of the first stream that has one.</summary>
+    /// <summary>Validates the IDs. As in Redis, the first stream with a problem determines the error.</summary>
     private void CheckIds(CommandBuffer arguments)
     {
         using var error = new ByteWriter();

@@ -110,7 +110,10 @@ internal static class ReleaseCommand
         return released;
     }
 
-    /// <summary>Also adds the producers section, whose presence makes XINFO show the fields of Redis 8.</summary>
+    /// <summary>
+    /// Stores the group. Also adds the stream's section for idempotent producers if it is missing, because its presence
+    /// makes XINFO show the fields of Redis 8.
+    /// </summary>
     private static void Store(ref WriteContext context, scoped in StreamView stream, StreamGroup group)
     {
         using ByteWriter section = ByteWriter.Small();

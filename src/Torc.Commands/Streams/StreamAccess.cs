@@ -9,12 +9,17 @@ namespace Torc.Commands.Streams;
 /// <summary>Helpers that open the stream at a key and store the changes to it.</summary>
 internal static class StreamAccess
 {
-    /// <summary>An empty one when the key is not there. False, with the error written: it holds another kind.</summary>
-    public static bool TryStream(this scoped in ReadContext context, out StreamView stream) => TryStream(context.Row, context.IsLive, context.Reply, out stream);
+    /// <summary>
+    /// Opens the key's stream, which is empty if the key does not exist. Writes an error and returns false if the key
+    /// has another type.
+    /// </summary>
+    public static bool TryStream(this scoped in ReadContext context, out StreamView stream) =>
+        TryStream(context.Row, context.IsLive, context.Reply, out stream);
 
-    public static bool TryStream(this scoped in WriteContext context, out StreamView stream) => TryStream(context.Row, context.IsLive, context.Reply, out stream);
+    public static bool TryStream(this scoped in WriteContext context, out StreamView stream) =>
+        TryStream(context.Row, context.IsLive, context.Reply, out stream);
 
-    /// <summary>Its deadline stays.</summary>
+    /// <summary>Applies an edit to the stream, keeping the key's expiry time.</summary>
     public static void Store(this ref WriteContext context, scoped StreamEdit edit)
     {
         using var patch = new ByteWriter();

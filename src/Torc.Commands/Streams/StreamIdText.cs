@@ -12,10 +12,10 @@ internal static class StreamIdText
 
     public static ReadOnlySpan<byte> Invalid => "ERR Invalid stream ID specified as stream command argument"u8;
 
-    /// <summary>One id.</summary>
-    /// <param name="text">Of the client.</param>
-    /// <param name="missing">The number of an id that has none.</param>
-    /// <param name="id">Found.</param>
+    /// <summary>Parses one ID.</summary>
+    /// <param name="text">The client's argument.</param>
+    /// <param name="missing">The sequence number to use if the text has only the milliseconds.</param>
+    /// <param name="id">The parsed ID.</param>
     public static bool TryParse(ReadOnlySpan<byte> text, ulong missing, out StreamId id)
     {
         int dash = text.IndexOf((byte)'-');
@@ -25,8 +25,8 @@ internal static class StreamIdText
         return isValid;
     }
 
-    /// <summary>An end of a range: also <c>-</c>, <c>+</c>, and <c>(id</c> for what is beyond it.</summary>
-    /// <returns>The error; empty without one.</returns>
+    /// <summary>Parses a range bound, which may also be <c>-</c>, <c>+</c>, or the exclusive form <c>(id</c>.</summary>
+    /// <returns>The error, or an empty span on success.</returns>
     public static ReadOnlySpan<byte> TryParseEnd(ReadOnlySpan<byte> text, bool isStart, out StreamId id)
     {
         id = text.SequenceEqual("+"u8) ? StreamId.Max : StreamId.Zero;
@@ -43,7 +43,9 @@ internal static class StreamIdText
         return default;
     }
 
-    /// <summary>Whether the arguments from one place on are ids. If one is not, the reply says so.</summary>
+    /// <summary>
+    /// Checks that all arguments starting at a position are IDs. Otherwise, writes an error and returns false.
+    /// </summary>
     public static bool AreIds(CommandBuffer arguments, int first, ByteWriter reply)
     {
         for (int i = first; i < arguments.Count; i++)
@@ -70,7 +72,7 @@ internal static class StreamIdText
         return ids;
     }
 
-    /// <summary>The id in an argument that was accepted before.</summary>
+    /// <summary>Parses an ID that has already been validated.</summary>
     public static StreamId Parse(ReadOnlySpan<byte> text)
     {
         bool isValid = TryParse(text, 0, out StreamId id);

@@ -36,7 +36,10 @@ internal static class StreamReplies
         }
     }
 
-    /// <summary>All that are to come, up to a number. False: the reply, which began at <paramref name="start"/>, became too long, and is an error.</summary>
+    /// <summary>
+    /// Writes up to <paramref name="countMax"/> entries. Returns false if the reply, which began at
+    /// <paramref name="start"/>, exceeded the size limit and became an error.
+    /// </summary>
     public static bool Entries(this ByteWriter reply, StreamEntries entries, int countMax, int start)
     {
         int count = entries.CountUpTo(countMax);
@@ -50,6 +53,6 @@ internal static class StreamReplies
         return true;
     }
 
-    /// <summary>What COUNT asks for; 0 and less stand for all.</summary>
+    /// <summary>Converts a COUNT argument to a limit. 0 or less means no limit.</summary>
     public static int LimitOf(long count) => count <= 0 ? int.MaxValue : (int)Math.Min(count, int.MaxValue);
 }

@@ -13,10 +13,10 @@ internal struct TrimOptions
     private bool _isRough;
     private long? _limit;
 
-    /// <summary>Null: nothing is cut.</summary>
+    /// <summary>The MAXLEN or MINID rule, or null if the stream is not trimmed.</summary>
     public StreamTrim? Trim { readonly get; private set; }
 
-    /// <summary>NOMKSTREAM.</summary>
+    /// <summary>NOMKSTREAM: a missing stream is not created.</summary>
     public bool KeepsAbsent { readonly get; private set; }
 
     public int IdAt { readonly get; private set; }
@@ -36,7 +36,7 @@ internal struct TrimOptions
     /// <summary>The index of an option that needs cluster level 7, or 0.</summary>
     public int Redis8OptionAt { readonly get; private set; }
 
-    /// <returns>The error; empty without one.</returns>
+    /// <returns>The error, or an empty span on success.</returns>
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool isAdd, out TrimOptions options)
     {
         options = default;
@@ -69,7 +69,7 @@ internal struct TrimOptions
                 return error;
         }
         options.IdAt = at;
-        // An id that is none is told before options that do not fit each other.
+        // An invalid ID is reported before conflicting options.
         if (isAdd && at < arguments.Count && !NewStreamId.TryParse(arguments[at], out _))
             return StreamIdText.Invalid;
         if (options is { ProducerAt: > 0, IsReplay: false } && at < arguments.Count && !arguments[at].Is("*"u8))

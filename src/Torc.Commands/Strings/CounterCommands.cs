@@ -79,7 +79,9 @@ internal static class CounterCommands
             context.Reply.Integer(old + increment);
     }
 
-    /// <summary>The number that the key holds, 0 without one. False: the error is written.</summary>
+    /// <summary>
+    /// Reads the key's integer, which is 0 for a missing key. Writes an error and returns false for any other value.
+    /// </summary>
     public static bool TryNumber(ref WriteContext context, out long number)
     {
         number = 0;
@@ -91,7 +93,7 @@ internal static class CounterCommands
         return false;
     }
 
-    /// <summary>Makes the change. False: the error is written.</summary>
+    /// <summary>Stores the sum. Writes an error and returns false if it overflows.</summary>
     public static bool TryAdd(ref WriteContext context, long old, long increment)
     {
         if (!ArgumentText.TryAdd(old, increment, out long sum))
@@ -100,7 +102,8 @@ internal static class CounterCommands
             return false;
         }
         Span<byte> value = stackalloc byte[IntegerBytesMax], added = stackalloc byte[IntegerBytesMax];
-        bool fits = sum.TryFormat(value, out int length, default, CultureInfo.InvariantCulture) & increment.TryFormat(added, out int addedLength, default, CultureInfo.InvariantCulture);
+        bool fits = sum.TryFormat(value, out int length, default, CultureInfo.InvariantCulture)
+            & increment.TryFormat(added, out int addedLength, default, CultureInfo.InvariantCulture);
         Check.That(fits);
         context.UpdateNumber(value[..length], added[..addedLength]);
         return true;
@@ -138,7 +141,7 @@ internal static class CounterCommands
         context.Reply.Bulk(value.Written);
     }
 
-    /// <summary>The command with which a hot key applies several increments at once.</summary>
+    /// <summary>The internal command that applies the coalesced increments of a hot key as one write.</summary>
     private static CommandSpec SumSpec => new()
     {
         Name = SumCommand.Name,

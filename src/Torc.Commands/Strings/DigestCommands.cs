@@ -72,7 +72,7 @@ internal static class DigestCommands
         return false;
     }
 
-    /// <summary>As in Redis, a condition is looked at only when there is something to compare with.</summary>
+    /// <summary>Runs DELEX. As in Redis, the condition is validated only if the key exists.</summary>
     private static void OnDelete(ref WriteContext context)
     {
         bool isMet = context.IsLive;

@@ -11,7 +11,8 @@ internal static class EditCommands
         new()
         {
             Name = "append", Arity = 3, Kind = CommandKind.ReadModifyWrite, OnWrite = OnAppend,
-            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast | CommandFlags.UpdatesRange, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
+            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast | CommandFlags.UpdatesRange,
+            Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
             KeyUses = ["RW insert"],
             Group = "string", Since = "2.0.0", Syntax = "key value",
             Complexity = "O(N) in the bytes written, or in the size of the whole value if it is under 16 KB",
@@ -20,7 +21,8 @@ internal static class EditCommands
         new()
         {
             Name = "setrange", Arity = 4, Kind = CommandKind.ReadModifyWrite, Check = CheckSetRange, OnWrite = OnSetRange,
-            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.UpdatesRange, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
+            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.UpdatesRange,
+            Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
             KeyUses = ["RW update"],
             Group = "string", Since = "2.2.0", Syntax = "key offset value",
             Complexity = "O(N) in the bytes written, or in the size of the whole value if it is under 16 KB",

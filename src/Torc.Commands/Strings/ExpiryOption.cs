@@ -13,13 +13,16 @@ internal enum ExpiryUnit
     UnixMilliseconds,
 }
 
-/// <summary>An expiry as an argument, and the deadline that it makes.</summary>
+/// <summary>Parses the EX, PX, EXAT and PXAT options, and converts them to expiry times.</summary>
 internal static class ExpiryOption
 {
-    /// <summary>No wall clock reads more (48 bits of milliseconds); with a margin of it no deadline overflows.</summary>
+    /// <summary>
+    /// The highest wall-clock time. A TTL must leave this much headroom, so that adding the current time cannot
+    /// overflow.
+    /// </summary>
     private const long WallMsMax = 1L << 48;
 
-    /// <summary>Which unit an option's word names; None for any other word.</summary>
+    /// <summary>Returns the unit of an expiry option, or None for any other argument.</summary>
     public static ExpiryUnit UnitOf(ReadOnlySpan<byte> option)
     {
         if (option.Is("EX"u8))
@@ -33,7 +36,7 @@ internal static class ExpiryOption
 
     public static bool IsRelative(ExpiryUnit unit) => unit is ExpiryUnit.Seconds or ExpiryUnit.Milliseconds;
 
-    /// <summary>The amount in milliseconds; false when it is out of range.</summary>
+    /// <summary>Converts an amount to milliseconds. Returns false if it is out of range.</summary>
     public static bool TryMilliseconds(long amount, ExpiryUnit unit, out long ms)
     {
         ms = amount;
@@ -45,10 +48,10 @@ internal static class ExpiryOption
         return !IsRelative(unit) || ms <= long.MaxValue - WallMsMax;
     }
 
-    /// <summary>The deadline in Unix milliseconds. Positive amounts only make positive deadlines.</summary>
+    /// <summary>Returns the expiry time in Unix milliseconds. A positive amount always gives a positive time.</summary>
     public static long Deadline(long ms, ExpiryUnit unit, Instant now) => IsRelative(unit) ? now.WallMs + ms : ms;
 
-    /// <summary>Checks the amount of SET, SETEX and GETEX: an integer above zero and in range.</summary>
+    /// <summary>Checks that the expiry argument of SET, SETEX or GETEX is a positive integer within range.</summary>
     public static bool CheckPositive(Request request, int index, ExpiryUnit unit, ByteWriter reply)
     {
         if (!ArgumentText.TryInteger(request.Arguments[index], out long amount))
@@ -62,7 +65,7 @@ internal static class ExpiryOption
         return false;
     }
 
-    /// <summary>The deadline of an argument that <see cref="CheckPositive"/> accepted.</summary>
+    /// <summary>Returns the expiry time for an argument that <see cref="CheckPositive"/> has accepted.</summary>
     public static long DeadlineOf(CommandBuffer arguments, int index, ExpiryUnit unit, Instant now)
     {
         bool valid = TryMilliseconds(ArgumentText.Integer(arguments[index]), unit, out long ms);

@@ -79,7 +79,8 @@ internal static class GetCommands
             return;
         long start = ArgumentText.Integer(context.Arguments[2]);
         long end = ArgumentText.Integer(context.Arguments[3]);
-        // Redis asks for the order of two negative positions before it clamps them, and so is empty for some that would clamp to one byte.
+        // Redis compares two negative offsets before clamping them, so a reversed range is empty even if both would
+        // clamp to the first byte.
         bool empty = value.Length == 0 || (start < 0 && end < 0 && start > end);
         start = Math.Max(start < 0 ? start + value.Length : start, 0);
         end = Math.Max(end < 0 ? end + value.Length : end, 0);

@@ -5,11 +5,14 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Strings;
 
 /// <summary>
-/// LCS: reads the two strings separately and compares them on the connection's turn, so that no shard is blocked.
+/// LCS: reads the two strings separately and compares them in the connection's plan, so that no shard is blocked.
 /// </summary>
 internal static class LongestCommonSubsequence
 {
-    /// <summary>Cells of the table, the product of both lengths: 64 MiB and well under a second.</summary>
+    /// <summary>
+    /// Limits the dynamic programming table, whose size is the product of the two lengths, to 64 MiB and well under a
+    /// second of work.
+    /// </summary>
     public const long CellsMax = 16 * 1024 * 1024;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -139,10 +142,13 @@ internal static class LongestCommonSubsequence
             context.Reply.Bulk(text);
         }
 
-        /// <summary>A run of equal bytes: first positions in both strings, and how long.</summary>
+        /// <summary>A run of equal bytes: its start in each string, and its length.</summary>
         private readonly record struct Match(int Left, int Right, int Length);
 
-        /// <summary>Goes back from the end, as Redis does, so that the last match comes first. Fills in the text when there is room.</summary>
+        /// <summary>
+        /// Backtracks through the table, so that the last match comes first, as in Redis. Also fills
+        /// <paramref name="text"/> with the subsequence, unless that span is empty.
+        /// </summary>
         private static List<Match> Walk(byte[] left, byte[] right, int[] table, Span<byte> text)
         {
             int width = right.Length + 1;

@@ -56,7 +56,7 @@ internal static class MultiStringCommands
             context.Issue(request);
         }
 
-        /// <summary>A key of another kind has no string, says MGET.</summary>
+        /// <summary>MGET returns nil instead of an error for a key of another type.</summary>
         protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => reply.StartsWith("-WRONGTYPE"u8);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -73,7 +73,8 @@ internal static class MultiStringCommands
         protected override void OnAllDone(PlanContext context)
         {
             context.Reply.ArrayHeader(Done);
-            context.Reply.GetSpan(_values.Bytes); // growing in steps would leave as much garbage again
+            // Reserve the space at once, because growing in steps would allocate twice as much.
+            context.Reply.GetSpan(_values.Bytes);
             for (int part = 0; part < Done; part++)
             {
                 if (ReplyReader.IsError(_values[part]))

@@ -21,7 +21,9 @@ internal static class SetCommands
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
             KeyUses = ["RW access update variable_flags"], KeyUseOfCall = KeyUseOfSet,
             Group = "string", Since = "1.0.0",
-            Syntax = "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+            Syntax = "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | "
+                + "IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | "
+                + "PXAT unix-time-milliseconds | KEEPTTL]",
             Summary = "Stores a string at a key, replacing a value of any type. Options add a TTL or a condition, or "
                 + "return the old value.",
         },
@@ -71,7 +73,9 @@ internal static class SetCommands
         SetForm = null,
     };
 
-    /// <summary>It reads the old value when it answers with it, and when it compares it.</summary>
+    /// <summary>
+    /// Returns the key flags of a SET call. It needs read access if it returns or compares the old value.
+    /// </summary>
     private static string KeyUseOfSet(CommandBuffer arguments, int from)
     {
         for (int i = from + 3; i < arguments.Count; i++)
@@ -144,7 +148,10 @@ internal static class SetCommands
             context.Reply.Ok();
     }
 
-    /// <summary>A key that is not there is unlike any value. False, with the error written: it holds another kind, or the digest is none.</summary>
+    /// <summary>
+    /// Evaluates IFEQ and similar conditions, for which a missing key differs from every value. Writes an error and
+    /// returns false if the key has another type or the digest is malformed.
+    /// </summary>
     private static bool TryCompare(ref WriteContext context, in StringOptions options, out bool refused)
     {
         refused = options.Condition is ValueCondition.Equal or ValueCondition.EqualDigest;

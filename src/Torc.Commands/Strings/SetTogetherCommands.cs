@@ -27,7 +27,8 @@ internal static class SetTogetherCommands
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.MovableKeys, Keys = new KeyPositions(0, 0, 2, CountAt: 1),
             Categories = CategoryNames.StringWriteSlow, KeyUses = ["OW update"], Tips = CommandTips.EachKeySucceeds, Level = ClusterLevel.Collections,
             Group = "string", Since = "8.4.0",
-            Syntax = "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+            Syntax = "numkeys key value [key value ...] [NX | XX] "
+                + "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
             Complexity = "O(N) for N keys",
             Summary = "Writes several strings at once with a shared TTL. NX requires that none of the keys exists, and "
                 + "XX that all do.",
@@ -49,15 +50,19 @@ internal static class SetTogetherCommands
             reply.Error(request.Dialect.KeyCountError);
         else if (count > (arguments.Count - 2) / 2)
             reply.Error(request.Dialect.MissingPairsError);
-        else if (!StringOptions.TryParse(arguments, 2 + 2 * (int)count, forGetEx: false, out StringOptions options) || options.Get || options.Condition != ValueCondition.None)
+        else if (!StringOptions.TryParse(arguments, 2 + 2 * (int)count, forGetEx: false, out StringOptions options)
+            || options.Get || options.Condition != ValueCondition.None)
             reply.Error(CommandErrors.Syntax);
         else
             return !options.HasExpiry || ExpiryOption.CheckPositive(request, options.ExpiryIndex, options.Unit, reply);
         return false;
     }
 
-    /// <summary>Asks which keys exist, if that matters, and then sets all.</summary>
-    /// <param name="first">Where the first key stands; behind a number of keys options follow the last value.</param>
+    /// <summary>Checks which keys exist if NX or XX applies, and then sets all of them.</summary>
+    /// <param name="first">
+    /// The argument position of the first key: 1 for MSETNX, and 2 for MSETEX, which begins with numkeys and may end
+    /// with options.
+    /// </param>
     private sealed class Plan(int first) : PartsPlan
     {
         private readonly List<int> _keys = [];

@@ -13,13 +13,13 @@ internal struct StringOptions
     public bool Persist;
     public ExpiryUnit Unit;
 
-    /// <summary>What has to be true of the old value.</summary>
+    /// <summary>The condition on the old value, such as IFEQ.</summary>
     public ValueCondition Condition;
 
-    /// <summary>Where the condition's value or digest stands among the arguments.</summary>
+    /// <summary>The argument position of the condition's value or digest.</summary>
     public int ConditionIndex;
 
-    /// <summary>Where the expiry's amount stands among the arguments.</summary>
+    /// <summary>The argument position of the TTL or the expiry time.</summary>
     public int ExpiryIndex;
 
     public readonly bool NeedsOldValue => IfMissing || IfPresent || Get || KeepExpiry || Condition != ValueCondition.None;
@@ -28,11 +28,11 @@ internal struct StringOptions
 
     private readonly bool HasCondition => IfMissing || IfPresent || Condition != ValueCondition.None;
 
-    /// <summary>The deadline that the options ask for, 0 without one.</summary>
+    /// <summary>Returns the requested expiry time in Unix milliseconds, or 0 for none.</summary>
     public readonly long DeadlineMs(CommandBuffer arguments, Instant now) =>
         HasExpiry ? ExpiryOption.DeadlineOf(arguments, ExpiryIndex, Unit, now) : 0;
 
-    /// <summary>False for an unknown option, or two that exclude each other.</summary>
+    /// <summary>Returns false for an unknown option, or for options that conflict.</summary>
     public static bool TryParse(CommandBuffer arguments, int from, bool forGetEx, out StringOptions options)
     {
         options = default;
@@ -62,7 +62,7 @@ internal struct StringOptions
         return true;
     }
 
-    /// <summary>The options of arguments that <see cref="TryParse"/> accepted.</summary>
+    /// <summary>Parses arguments that <see cref="TryParse"/> has already accepted.</summary>
     public static StringOptions Of(CommandBuffer arguments, int from, bool forGetEx)
     {
         bool valid = TryParse(arguments, from, forGetEx, out StringOptions options);

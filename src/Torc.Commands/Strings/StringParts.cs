@@ -13,7 +13,7 @@ internal readonly ref struct StringParts(ReadOnlySpan<byte> whole, LargeRow? lar
 
     public ReadOnlySpan<byte> Slice(int offset, int count) => large is null ? _whole.Slice(offset, count) : large.Slice(offset, count);
 
-    /// <summary>A copy of some bytes; those behind the end are 0.</summary>
+    /// <summary>Copies a range of the string. Bytes beyond its end are filled with zeros.</summary>
     public void CopyTo(int offset, Span<byte> to)
     {
         int count = Math.Clamp(Length - offset, 0, to.Length);

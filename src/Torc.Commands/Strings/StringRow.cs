@@ -6,10 +6,13 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Strings;
 
-/// <summary>The string in a row, or WRONGTYPE.</summary>
+/// <summary>Helpers that read the string in a row, or reply with WRONGTYPE.</summary>
 internal static class StringRow
 {
-    /// <summary>The value, empty for a key that is not there; false, with the error written, when the key holds another kind.</summary>
+    /// <summary>
+    /// Gets the entire value, which is empty for a missing key. Writes an error and returns false if the key has
+    /// another type or the value is too large.
+    /// </summary>
     public static bool TryValue(in RowView row, bool isLive, ByteWriter reply, out ReadOnlySpan<byte> value)
     {
         value = default;
@@ -26,7 +29,9 @@ internal static class StringRow
         return true;
     }
 
-    /// <summary>The same for a command that looks at parts of it.</summary>
+    /// <summary>
+    /// Like <see cref="TryValue"/>, but gives access to ranges, so that a large string is not reassembled.
+    /// </summary>
     public static bool TryParts(in RowView row, bool isLive, ByteWriter reply, out StringParts parts)
     {
         parts = default;
@@ -40,7 +45,7 @@ internal static class StringRow
         return isString;
     }
 
-    /// <summary>Replies with the value as GET does; false when the key holds another kind.</summary>
+    /// <summary>Replies with the value as GET does. Returns false if the reply is an error.</summary>
     public static bool ReplyValue(in RowView row, bool isLive, Request request, ByteWriter reply)
     {
         if (!isLive || row.Kind != RowKind.String || row.Large is not null)

@@ -14,12 +14,12 @@ internal enum ValueCondition
     DifferentDigest,
 }
 
-/// <summary>Compares a value, or its digest, with an argument: a client changes only what it has seen.</summary>
+/// <summary>Compares a value or its digest with an argument, so that clients can do a compare-and-set.</summary>
 internal static class ValueConditions
 {
     private const int DigestLength = 16;
 
-    /// <summary>Which condition an option's word names; None for any other word.</summary>
+    /// <summary>Returns the condition that an option names, or None for any other argument.</summary>
     public static ValueCondition Of(ReadOnlySpan<byte> option)
     {
         if (option.Is("IFEQ"u8))
@@ -31,7 +31,10 @@ internal static class ValueConditions
         return option.Is("IFDNE"u8) ? ValueCondition.DifferentDigest : ValueCondition.None;
     }
 
-    /// <summary>Whether the value of a key that is there meets a condition. False, with the error written: the argument cannot be a digest.</summary>
+    /// <summary>
+    /// Evaluates a condition on an existing value. Writes an error and returns false if a digest argument has the wrong
+    /// length.
+    /// </summary>
     public static bool TryMeet(ValueCondition condition, ReadOnlySpan<byte> value, ReadOnlySpan<byte> argument, ByteWriter reply, out bool isMet)
     {
         bool ofDigest = condition is ValueCondition.EqualDigest or ValueCondition.DifferentDigest;
@@ -49,7 +52,7 @@ internal static class ValueConditions
         return true;
     }
 
-    /// <summary>Answers the digest of a value.</summary>
+    /// <summary>Replies with the digest of a value.</summary>
     public static void ReplyDigest(ReadOnlySpan<byte> value, ByteWriter reply)
     {
         Span<byte> digest = stackalloc byte[DigestLength];
@@ -57,7 +60,9 @@ internal static class ValueConditions
         reply.Bulk(digest);
     }
 
-    /// <summary>XXH3 with 64 bits, in lower case: the digest that clients compute, too.</summary>
+    /// <summary>
+    /// Writes the 64-bit XXH3 hash in lowercase hexadecimal. Clients compute the same digest themselves.
+    /// </summary>
     private static void WriteDigest(ReadOnlySpan<byte> value, Span<byte> to) =>
         Check.That(XxHash3.HashToUInt64(value).TryFormat(to, out int length, "x16", null) && length == DigestLength);
 }

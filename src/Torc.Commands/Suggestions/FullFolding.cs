@@ -3,8 +3,8 @@ using System.Text;
 namespace Torc.Commands.Suggestions;
 
 /// <summary>
-/// The case folding that lower case does not cover, such as ß to ss. Dictionaries are stored in the order of their
-/// lower-case texts, and that format cannot change, so a search folds the entries that it examines.
+/// The Unicode case folding that lowercasing does not cover, such as ß to ss. Suggestion dictionaries are stored in the
+/// order of their lowercase texts, and that format cannot change, so a search folds the entries that it examines.
 /// </summary>
 internal static class FullFolding
 {
@@ -24,7 +24,10 @@ internal static class FullFolding
         return folded.Written.ToArray();
     }
 
-    /// <summary>How many leading bytes of a folded prefix are the same in every entry that begins with it.</summary>
+    /// <summary>
+    /// Returns the number of leading bytes of a folded prefix that cannot have come from folding, so that every
+    /// matching entry stores them unchanged.
+    /// </summary>
     public static int UnambiguousLength(ReadOnlySpan<byte> prefix)
     {
         for (int at = 0; at < prefix.Length; at++)
@@ -38,7 +41,10 @@ internal static class FullFolding
         return prefix.Length;
     }
 
-    /// <summary>How many bytes of a lower-case text determine that many bytes of its folded form.</summary>
+    /// <summary>
+    /// Returns how many bytes of a lowercase text produce the first <paramref name="foldedLength"/> bytes of its folded
+    /// form.
+    /// </summary>
     public static int LengthBeforeFolding(ReadOnlySpan<byte> lower, int foldedLength)
     {
         int at = 0;
@@ -47,7 +53,10 @@ internal static class FullFolding
         return at;
     }
 
-    /// <summary>Takes a whole character if its first byte could begin a letter that folds, or else one byte.</summary>
+    /// <summary>
+    /// Folds the start of a text. It consumes a whole character if the first byte could begin a letter that folds, and
+    /// otherwise one byte.
+    /// </summary>
     private static ReadOnlySpan<byte> FoldFirst(ReadOnlySpan<byte> lower, out int length)
     {
         length = 1;

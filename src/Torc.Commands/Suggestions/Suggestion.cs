@@ -26,14 +26,14 @@ internal readonly ref struct Suggestion
         Payload = reader.TakeRest();
     }
 
-    /// <summary>In lower case.</summary>
+    /// <summary>The text in lowercase.</summary>
     public ReadOnlySpan<byte> Folded { get; }
 
     public ReadOnlySpan<byte> Text { get; }
 
     public float Score { get; }
 
-    /// <summary>Empty: it has none.</summary>
+    /// <summary>The client's payload, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Payload { get; }
 
     public static bool IsText(ReadOnlySpan<byte> text) => text.Length <= TextBytesMax && Utf8.IsValid(text);
@@ -50,7 +50,9 @@ internal readonly ref struct Suggestion
         return element.Written.ToArray();
     }
 
-    /// <summary>Passes over the entries in front of these texts, by halving.</summary>
+    /// <summary>
+    /// Advances the reader by binary search, past all entries that sort before the given folded text and text.
+    /// </summary>
     public static void Seek(ref ElementReader entries, scoped ReadOnlySpan<byte> folded, scoped ReadOnlySpan<byte> text)
     {
         for (int count = entries.Left; count > 0;)
@@ -66,5 +68,6 @@ internal readonly ref struct Suggestion
         }
     }
 
-    public int CompareTo(scoped ReadOnlySpan<byte> folded, scoped ReadOnlySpan<byte> text) => Folded.SequenceCompareTo(folded) is not 0 and int order ? order : Text.SequenceCompareTo(text);
+    public int CompareTo(scoped ReadOnlySpan<byte> folded, scoped ReadOnlySpan<byte> text) =>
+        Folded.SequenceCompareTo(folded) is not 0 and int order ? order : Text.SequenceCompareTo(text);
 }

@@ -94,7 +94,7 @@ internal static class SuggestionCommands
         context.Reply.Integer(isThere ? 1 : 0);
     }
 
-    /// <summary>Where the second argument is, or would be.</summary>
+    /// <summary>Returns whether the command's suggestion exists, and gets its position or insertion point.</summary>
     private static bool Find(scoped in WriteContext context, out int rank)
     {
         ElementReader entries = context.IsLive ? new ElementReader(context.Row, 0) : new ElementReader(Kind, default, 0);

@@ -9,12 +9,14 @@ namespace Torc.Commands.Suggestions;
 /// </summary>
 internal static class SuggestionSearch
 {
-    /// <summary>A step looks at one entry.</summary>
+    /// <summary>Limits the work of one search. Each entry that is examined counts as a step.</summary>
     public const int StepsMax = 1_000_000;
 
     private const int StepsOfSeek = 20;
 
-    /// <summary>Ranks and scores, the best first. Null: it takes too many steps.</summary>
+    /// <summary>
+    /// Returns the positions and scores of the best matches, best first, or null if the search exceeds its step limit.
+    /// </summary>
     public static List<(int Rank, float Score)>? Best(ElementReader entries, ReadOnlySpan<byte> typed, bool isFuzzy, int countMax)
     {
         byte[] lower = Suggestion.Fold(typed);
@@ -40,14 +42,19 @@ internal static class SuggestionSearch
             else if (decisive <= word.Length)
             {
                 ReadOnlySpan<byte> skipped = entry.Folded[..FullFolding.LengthBeforeFolding(entry.Folded, decisive)];
-                Suggestion.Seek(ref entries, [.. skipped, byte.MaxValue], default); // no UTF-8 has that byte
+                // Skip all entries with this prefix. The byte 0xFF sorts last, and never occurs in UTF-8.
+                Suggestion.Seek(ref entries, [.. skipped, byte.MaxValue], default);
                 steps += StepsOfSeek;
             }
         }
-        return steps > StepsMax ? null : [.. best.UnorderedItems.OrderByDescending(static item => item.Priority).Select(static item => (item.Element, item.Priority.Score))];
+        return steps > StepsMax ? null : [.. best.UnorderedItems
+            .OrderByDescending(static item => item.Priority)
+            .Select(static item => (item.Element, item.Priority.Score))];
     }
 
-    /// <summary>As RediSearch weighs: the prefix itself comes first, and an edit or a longer text counts for less.</summary>
+    /// <summary>
+    /// Scores a match as RediSearch does: an exact match ranks first, and edits or extra length lower the score.
+    /// </summary>
     private static float ScoreOf(in Suggestion entry, ReadOnlySpan<byte> prefix, int edits)
     {
         float score = entry.Text.SequenceEqual(prefix) ? int.MaxValue : entry.Score;
@@ -55,10 +62,16 @@ internal static class SuggestionSearch
         return (float)(score / Math.Sqrt(1 + Math.Abs(Encoding.UTF8.GetCharCount(entry.Text) - prefix.Length)));
     }
 
-    /// <summary>Characters to add, drop or replace so that a word begins with the prefix: 0, 1, or 2 for more.</summary>
-    /// <param name="word">Folded.</param>
-    /// <param name="prefix">Folded.</param>
-    /// <param name="hopeless">With 2: so it is for all words that begin with so many bytes of this one.</param>
+    /// <summary>
+    /// Returns how many characters must be inserted, deleted or replaced for a word to begin with the prefix: 0, 1, or
+    /// 2 for more than one.
+    /// </summary>
+    /// <param name="word">The case-folded entry.</param>
+    /// <param name="prefix">The case-folded prefix.</param>
+    /// <param name="hopeless">
+    /// If the result is 2, the number of leading bytes of the word that rule out a match, so that all words beginning
+    /// with them can be skipped.
+    /// </param>
     private static int Edits(ReadOnlySpan<byte> word, ReadOnlySpan<byte> prefix, out int hopeless)
     {
         int same = word.CommonPrefixLength(prefix);

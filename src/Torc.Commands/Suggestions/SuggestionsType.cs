@@ -34,7 +34,8 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
 
     protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
     {
-        var entries = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (left, right) => new Suggestion(right) is var other ? new Suggestion(left).CompareTo(other.Folded, other.Text) : 0));
+        var entries = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (left, right) =>
+            new Suggestion(right) is var other ? new Suggestion(left).CompareTo(other.Folded, other.Text) : 0));
         for (int left = dump.ReadCountItem(); left > 0; left--)
         {
             byte[] text = dump.ReadTextItem();
@@ -55,7 +56,8 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
         for (Suggestion before = default; entries.MoveNext(); before = new Suggestion(entries.Name))
         {
             var entry = new Suggestion(entries.Name);
-            bool isEntry = Suggestion.IsText(entry.Text) && float.IsFinite(entry.Score) && entries.Name.SequenceEqual(Suggestion.Pack(entry.Text, entry.Score, entry.Payload));
+            bool isEntry = Suggestion.IsText(entry.Text) && float.IsFinite(entry.Score)
+                && entries.Name.SequenceEqual(Suggestion.Pack(entry.Text, entry.Score, entry.Payload));
             if (!isEntry || before.CompareTo(entry.Folded, entry.Text) >= 0)
                 return false;
         }

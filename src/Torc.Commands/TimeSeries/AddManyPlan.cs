@@ -10,7 +10,8 @@ internal sealed class AddManyPlan : CommandPlan
 {
     private const int OutstandingMax = 1_024, OverlappingSamplesMax = 100;
 
-    private readonly List<(int First, int Last)> _series = []; // their samples, which are chained by _next
+    // Each series' first and last sample. _next links the samples in between.
+    private readonly List<(int First, int Last)> _series = [];
     private readonly Dictionary<int, int> _seriesByPart = [];
     private int[] _next = [];
     private long[] _times = [];
@@ -18,7 +19,10 @@ internal sealed class AddManyPlan : CommandPlan
     private RollUpDelivery? _rollUps;
     private int _issued;
 
-    /// <summary>A series whose turn comes later could be overtaken. And a pipeline of long ones would add buckets faster than its roll-ups get them.</summary>
+    /// <summary>
+    /// A large call does not overlap with the connection's other commands. They could overtake writes that it has not
+    /// issued yet, and a pipeline of large calls could close buckets faster than the roll-ups receive them.
+    /// </summary>
     public override bool IsExclusive(CommandBuffer arguments) => arguments.Count / 3 > OverlappingSamplesMax;
 
     /// <summary>The number of distinct keys. This allocates nothing if there is only one.</summary>
@@ -37,7 +41,9 @@ internal sealed class AddManyPlan : CommandPlan
     {
         int count = context.Arguments.Count / 3;
         (_next, _times) = (new int[count], new long[count]);
-        Dictionary<byte[], int>.AlternateLookup<ReadOnlySpan<byte>> byKey = new Dictionary<byte[], int>(new NameComparer(context.Session.Node.Actor.Value)).GetAlternateLookup<ReadOnlySpan<byte>>();
+        Dictionary<byte[], int>.AlternateLookup<ReadOnlySpan<byte>> byKey =
+            new Dictionary<byte[], int>(new NameComparer(context.Session.Node.Actor.Value))
+            .GetAlternateLookup<ReadOnlySpan<byte>>();
         for (int sample = 0; sample < count; sample++)
         {
             if (byKey.TryGetValue(Argument(context, sample, 0), out int known))
@@ -62,7 +68,7 @@ internal sealed class AddManyPlan : CommandPlan
 
     private static ReadOnlySpan<byte> Argument(PlanContext context, int sample, int which) => context.Arguments[1 + (3 * sample) + which];
 
-    /// <summary>-1 behind the last of its series.</summary>
+    /// <summary>Returns the next sample of the same series, or -1 after the last.</summary>
     private int Next(int sample) => _next[sample] == 0 ? -1 : _next[sample];
 
     private void GoOn(PlanContext context)
@@ -91,7 +97,7 @@ internal sealed class AddManyPlan : CommandPlan
         context.Finish();
     }
 
-    /// <summary>The answer for one series. True: it owes something to its roll-ups.</summary>
+    /// <summary>Records the results for one series. Returns true if it has pending updates for its roll-ups.</summary>
     private bool Take(PlanContext context, int first, ReadOnlySpan<byte> reply)
     {
         var answer = new ReplyReader(reply);

@@ -6,8 +6,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>
-/// TS.INFO. No total of the samples is stored, so those of a paged series are counted in steps, between which other
-/// commands can run.
+/// TS.INFO. The sample count is not stored, so the samples of a paged (disk-backed) series are counted in steps,
+/// between which other commands can run.
 /// </summary>
 internal sealed class InfoPlan : LinksPlan
 {
@@ -71,11 +71,12 @@ internal sealed class InfoPlan : LinksPlan
         var answer = new ReplyReader(FirstHead);
         answer.ArrayHeader();
         var head = new SeriesHead(answer.Bulk());
-        answer.Integer(); // the samples of the first step
+        answer.Integer(); // the first step's sample count, which _samples already includes
         long samples = _samples, bytes = answer.Integer(), first = answer.Integer(), last = answer.Integer();
         long blocks = answer.Integer();
         reply.MapHeader(Fields + (isDebug ? DebugFields : 0), protocol);
-        Numbers(reply, ("totalSamples", samples), ("memoryUsage", bytes), ("firstTimestamp", first), ("lastTimestamp", last), ("retentionTime", head.Settings.RetentionMs));
+        Numbers(reply, ("totalSamples", samples), ("memoryUsage", bytes), ("firstTimestamp", first),
+            ("lastTimestamp", last), ("retentionTime", head.Settings.RetentionMs));
         Numbers(reply, ("chunkCount", Math.Max(blocks, 1)), ("chunkSize", head.Settings.ChunkBytes));
         Named(reply, "chunkType").SimpleString(head.Settings.IsUncompressed ? "uncompressed" : "compressed");
         Named(reply, "duplicatePolicy").SimpleString(head.Settings.Policy.ToString().ToLowerInvariant());
@@ -87,7 +88,7 @@ internal sealed class InfoPlan : LinksPlan
         if (isDebug)
         {
             Named(reply, "keySelfName").Bulk(Links[0].Own);
-            Named(reply, "Chunks").ArrayHeader(1); // all blocks as one: they are small and many
+            Named(reply, "Chunks").ArrayHeader(1); // Report all blocks as one chunk, because there are many small ones.
             reply.MapHeader(5, protocol);
             Numbers(reply, ("startTimestamp", samples == 0 ? -1 : first), ("endTimestamp", samples == 0 ? -1 : last), ("samples", samples), ("size", bytes));
             Named(reply, "bytesPerSample").Double(samples == 0 ? 0 : (double)bytes / samples, protocol);

@@ -17,13 +17,17 @@ internal abstract class LinksPlan : PartsPlan
     private byte[]? _refusal;
     private int _phase;
 
-    /// <summary>The command's first arguments that are keys.</summary>
+    /// <summary>The number of leading arguments that are keys.</summary>
     protected abstract int Keys { get; }
 
-    /// <summary>All that <see cref="RollUpCommands.Head"/> tells of the first key.</summary>
+    /// <summary>
+    /// The full reply of <see cref="RollUpCommands.Head"/> for the first key: its metadata and statistics.
+    /// </summary>
     protected byte[] FirstHead { get; private set; } = [];
 
-    /// <summary>Those that count. The command's own phases follow the two of this class.</summary>
+    /// <summary>
+    /// The valid links of each key. Phases 0 and 1 read and verify them, and the subclass's own phases follow.
+    /// </summary>
     protected SeriesLinks[] Links { get; private set; } = [];
 
     public override void Start(PlanContext context) => Ask(context, [.. Enumerable.Range(1, Keys).Select(place => context.Arguments[place].ToArray())]);
@@ -88,7 +92,10 @@ internal abstract class LinksPlan : PartsPlan
         else if (_phase == 1)
         {
             Links = [.. _asked.Select(key => _links[key]!)];
-            Ask(context, [.. Links.SelectMany(static links => links.Rules.Select(static rule => rule.Target).Append(links.Source)).OfType<byte[]>().Where(key => !_links.ContainsKey(key))]);
+            Ask(context, [.. Links
+                .SelectMany(static links => links.Rules.Select(static rule => rule.Target).Append(links.Source))
+                .OfType<byte[]>()
+                .Where(key => !_links.ContainsKey(key))]);
         }
         else
         {

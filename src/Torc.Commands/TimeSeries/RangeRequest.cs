@@ -11,14 +11,18 @@ internal sealed class RangeRequest
 {
     private const int FiltersMax = 256;
 
-    private static readonly string[] Words = ["FILTER", "GROUPBY", "LATEST", "WITHLABELS", "FILTER_BY_TS", "FILTER_BY_VALUE", "COUNT", "ALIGN", "AGGREGATION", "BUCKETTIMESTAMP", "EMPTY"];
+    private static readonly string[] Words =
+    [
+        "FILTER", "GROUPBY", "LATEST", "WITHLABELS", "FILTER_BY_TS", "FILTER_BY_VALUE", "COUNT", "ALIGN", "AGGREGATION",
+        "BUCKETTIMESTAMP", "EMPTY"
+    ];
 
     private readonly CommandBuffer _arguments;
     private readonly int _rangeAt;
     private int _next, _alignAt;
 
-    /// <param name="arguments">Hold the command.</param>
-    /// <param name="at">Where it begins in them.</param>
+    /// <param name="arguments">The arguments that contain the command.</param>
+    /// <param name="at">The position of the command's name, which is above 0 if an internal command wraps it.</param>
     public RangeRequest(CommandBuffer arguments, int at = 0)
     {
         ReadOnlySpan<byte> name = arguments[at]["ts."u8.Length..];
@@ -32,30 +36,30 @@ internal sealed class RangeRequest
         Error = (error ?? Complete()) is { } why ? SeriesErrors.Mark + why : null;
     }
 
-    /// <summary>The whole text of a reply; null when the command is right.</summary>
+    /// <summary>The full error message, or null if the command is valid.</summary>
     public string? Error { get; }
 
     public SampleQuery Query { get; private set; }
 
-    /// <summary>Series are found by their labels.</summary>
+    /// <summary>Whether the command selects several series by their labels.</summary>
     public bool IsOfMany { get; }
 
-    /// <summary>The newest sample alone.</summary>
+    /// <summary>Whether the command returns only the newest sample, as TS.GET and TS.MGET do.</summary>
     public bool IsOne { get; }
 
-    /// <summary>A roll-up is to have its open bucket too.</summary>
+    /// <summary>LATEST: a roll-up series also returns its newest bucket, which is still open.</summary>
     public bool IsLatest { get; private set; }
 
     public bool HasAllLabels { get; private set; }
 
-    /// <summary>Null without SELECTED_LABELS.</summary>
+    /// <summary>The labels to return, or null without SELECTED_LABELS.</summary>
     public List<byte[]>? SelectedLabels { get; private set; }
 
     public List<LabelFilter> Filters { get; } = [];
 
     public (byte[] Label, Aggregator Reducer)? Grouping { get; private set; }
 
-    /// <summary>Returns the whole text of an error, or null.</summary>
+    /// <summary>Parses a time range. Returns the full error message, or null on success.</summary>
     public static string? ReadRange(CommandBuffer arguments, int at, out long from, out long to)
     {
         (from, to) = (TimeOf(arguments[at], '-', 0), TimeOf(arguments[at + 1], '+', long.MaxValue));
@@ -76,10 +80,14 @@ internal sealed class RangeRequest
 
     public static bool AsksForLatest(CommandBuffer arguments) => Enumerable.Range(2, arguments.Count - 2).Any(place => arguments[place].Is("LATEST"u8));
 
-    /// <summary>Negative: it is none.</summary>
-    private static long TimeOf(ReadOnlySpan<byte> text, char sign, long ofSign) => text.Length == 1 && text[0] == sign ? ofSign : ArgumentText.TryInteger(text, out long time) ? time : -1;
+    /// <summary>
+    /// Parses a timestamp, or the symbol that stands for an open bound. Returns a negative number if the text is
+    /// invalid.
+    /// </summary>
+    private static long TimeOf(ReadOnlySpan<byte> text, char sign, long ofSign) =>
+        text.Length == 1 && text[0] == sign ? ofSign : ArgumentText.TryInteger(text, out long time) ? time : -1;
 
-    /// <summary>Empty behind the last.</summary>
+    /// <summary>Returns the next argument, or an empty span after the last.</summary>
     private ReadOnlySpan<byte> Take() => _next < _arguments.Count ? _arguments[_next++] : default;
 
     private bool HasValue() => _next < _arguments.Count && !Words.Contains(_arguments[_next].Text());
@@ -123,7 +131,11 @@ internal sealed class RangeRequest
         }
         else if (word.Is("FILTER_BY_VALUE"u8))
         {
-            Query = Query with { Values = ArgumentText.TryDouble(Take(), out double min) && ArgumentText.TryDouble(Take(), out double max) ? (min, max) : null };
+            Query = Query with
+            {
+                Values = ArgumentText.TryDouble(Take(), out double min)
+                    && ArgumentText.TryDouble(Take(), out double max) ? (min, max) : null
+            };
             error = Query.Values is null ? "FILTER_BY_VALUE requires a minimum and a maximum value" : null;
         }
         else if (word.Is("ALIGN"u8) && _next < _arguments.Count)
@@ -154,7 +166,13 @@ internal sealed class RangeRequest
 
     private string? ReadBucketTime(ReadOnlySpan<byte> word)
     {
-        BucketTime? time = word.Text().ToLowerInvariant() switch { "-" or "start" or "low" => BucketTime.Start, "+" or "end" or "high" => BucketTime.End, "~" or "mid" => BucketTime.Middle, _ => null };
+        BucketTime? time = word.Text().ToLowerInvariant() switch
+        {
+            "-" or "start" or "low" => BucketTime.Start,
+            "+" or "end" or "high" => BucketTime.End,
+            "~" or "mid" => BucketTime.Middle,
+            _ => null
+        };
         Query = Query with { BucketTime = time ?? default };
         return time is null ? "unknown BUCKETTIMESTAMP parameter: use -, + or ~" : null;
     }
@@ -166,7 +184,7 @@ internal sealed class RangeRequest
         return SelectedLabels.Count is 0 or > FiltersMax ? $"SELECTED_LABELS requires 1 to {FiltersMax} labels" : null;
     }
 
-    /// <param name="isAll">No option follows.</param>
+    /// <param name="isAll">Whether all remaining arguments are filters, with no option after them.</param>
     private string? ReadFilters(bool isAll)
     {
         while (_next < _arguments.Count && (isAll || _arguments[_next].Contains((byte)'=')))
@@ -182,7 +200,9 @@ internal sealed class RangeRequest
     private string? ReadGrouping()
     {
         byte[] label = Take().ToArray();
-        Grouping = Take().Is("REDUCE"u8) && Aggregation.Find(Take()) is { } reducer and not (Aggregator.First or Aggregator.Last or Aggregator.Twa) ? (label, reducer) : null;
+        Grouping = Take().Is("REDUCE"u8)
+            && Aggregation.Find(Take()) is { } reducer and not (Aggregator.First or Aggregator.Last or Aggregator.Twa)
+            ? (label, reducer) : null;
         return Grouping is null
             ? "Invalid reducer type: use GROUPBY label REDUCE with an aggregator other than first, last or twa"
             : null;
@@ -195,7 +215,9 @@ internal sealed class RangeRequest
         if (HasAllLabels && SelectedLabels is not null)
             return "cannot accept WITHLABELS and SELECTED_LABELS together";
         if (Query.Aggregation is not { } buckets)
-            return _alignAt > 0 || Query.TellsEmpty || Query.BucketTime != BucketTime.Start ? "ALIGN, EMPTY and BUCKETTIMESTAMP can only be used with AGGREGATION" : null;
+            return _alignAt > 0 || Query.TellsEmpty || Query.BucketTime != BucketTime.Start
+                ? "ALIGN, EMPTY and BUCKETTIMESTAMP can only be used with AGGREGATION"
+                : null;
         if (_alignAt == 0)
             return null;
         ReadOnlySpan<byte> align = _arguments[_alignAt];

@@ -6,25 +6,40 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.TimeSeries;
 
-/// <summary>Internal commands with which plans read a series' header and update its roll-up links.</summary>
+/// <summary>
+/// Internal commands that read a series' head (its metadata) and maintain its roll-ups, which are the series that
+/// TS.CREATERULE derives from it.
+/// </summary>
 internal static class RollUpCommands
 {
     /// <summary>
-    /// <c>key [ALL [from]]</c>: <c>[head]</c>; with ALL also samples, bytes, first and last time, and blocks. The
-    /// samples of a paged series are counted in steps: a further figure is then the time from which to continue.
+    /// <c>key [ALL [from]]</c>: returns <c>[head]</c>. ALL adds the sample count, the size, the first and last
+    /// timestamps, and the block count. The samples of a paged (disk-backed) series are counted in steps, and an extra
+    /// element then gives the time from which to continue.
     /// </summary>
     public const string Head = "torc.ts.head";
 
-    /// <summary><c>key links event</c>: the series has these links now.</summary>
+    /// <summary>
+    /// <c>key links event</c>: replaces the series' roll-up links, and emits the given keyspace notification.
+    /// </summary>
     public const string Link = "torc.ts.link";
 
-    /// <summary><c>roll-up source rule</c>: takes the entries of the rule that are new to it. 0: the key is no roll-up of that source.</summary>
+    /// <summary>
+    /// <c>roll-up source rule</c>: applies the rule's pending updates that the roll-up does not have yet. Returns 0 if
+    /// the key is not a roll-up of that source.
+    /// </summary>
     public const string Take = "torc.ts.take";
 
-    /// <summary><c>source roll-up number is-taken</c>: entries up to that are not owed any more. When they were not taken, the rule ends.</summary>
+    /// <summary>
+    /// <c>source roll-up number was-applied</c>: removes the pending updates up to that sequence number. If the roll-up
+    /// rejected them, the rule is deleted too.
+    /// </summary>
     public const string Settle = "torc.ts.settle";
 
-    /// <summary><c>source roll-up</c>: the sample of the bucket that is still open, packed; empty without one.</summary>
+    /// <summary>
+    /// <c>source roll-up</c>: returns the aggregate of the open bucket as a packed sample, or an empty string if there
+    /// is none.
+    /// </summary>
     public const string Open = "torc.ts.open";
 
     public static SeriesHead HeadIn(ReadOnlySpan<byte> reply)
@@ -89,7 +104,9 @@ internal static class RollUpCommands
     {
         long number = (long)NumberArgument.At(context.Arguments, 3);
         context.Reply.Ok();
-        if (LinksOf(context.IsLive, context.Row, context.Request.Key) is not { } links || links.RuleFor(context.Arguments[2]) is not { } rule || rule.Owed.RemoveAll(entry => entry.Number <= number) == 0)
+        if (LinksOf(context.IsLive, context.Row, context.Request.Key) is not { } links
+            || links.RuleFor(context.Arguments[2]) is not { } rule
+            || rule.Owed.RemoveAll(entry => entry.Number <= number) == 0)
             return;
         if (NumberArgument.At(context.Arguments, 4) == 0)
             links.Rules.Remove(rule);
@@ -103,7 +120,9 @@ internal static class RollUpCommands
             return;
         using SeriesRow row = SeriesAccess.Open(context.Row);
         RollUpRule? rule = SeriesLinks.Of(context.Request.Key, row.Head.Links).RuleFor(context.Arguments[2]);
-        context.Reply.Bulk(PackedSamples.Write(row.Newest is { } newest && rule?.Compute(row, rule.Aggregation.StartOf(newest.Time)) is { } open ? [open] : []));
+        context.Reply.Bulk(PackedSamples.Write(
+            row.Newest is { } newest && rule?.Compute(row, rule.Aggregation.StartOf(newest.Time)) is { } open
+            ? [open] : []));
     }
 
     private static long[] FiguresOf(in ReadContext context, in SeriesRow row)

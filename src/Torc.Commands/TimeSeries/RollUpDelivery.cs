@@ -11,13 +11,15 @@ namespace Torc.Commands.TimeSeries;
 /// </summary>
 internal sealed class RollUpDelivery(PlanContext context)
 {
-    /// <summary>By part. Without a rule the series is being read.</summary>
+    /// <summary>
+    /// The outstanding requests, by their index in the plan. The rule is null for the initial read of the source.
+    /// </summary>
     private readonly Dictionary<int, (byte[] Source, RollUpRule? Rule)> _underWay = [];
 
     public void Begin(ReadOnlySpan<byte> source)
     {
         Request request = NewRequest(RollUpCommands.Head, source);
-        request.ReadLevel = request.WriteLevel; // only what a quorum has is passed on
+        request.ReadLevel = request.WriteLevel; // deliver only updates that a quorum has stored
         _underWay[context.Issue(request)] = (source.ToArray(), null);
     }
 

@@ -7,7 +7,10 @@ namespace Torc.Commands.TimeSeries;
 /// <summary>Reads the samples of one series.</summary>
 internal static class SampleReads
 {
-    /// <summary><c>key open command…</c>: what a client's command asks of this series, packed. The samples in <c>open</c> count as its own.</summary>
+    /// <summary>
+    /// <c>key open command…</c>: runs a client's query on one series, and returns the samples in packed form. For
+    /// LATEST, <c>open</c> holds the sample of the roll-up's open bucket, which is treated as part of the series.
+    /// </summary>
     public const string Part = "torc.ts.read";
 
     public const int CommandAt = 3;
@@ -26,7 +29,7 @@ internal static class SampleReads
             context.Reply.Bulk(PackedSamples.Write(samples));
     }
 
-    /// <summary>Null: the error is written.</summary>
+    /// <summary>Runs the query. On failure, writes an error and returns null.</summary>
     private static List<Sample>? Find(scoped in ReadContext context, RangeRequest wish, ReadOnlySpan<byte> open)
     {
         if (wish.Error is not null)

@@ -17,8 +17,9 @@ internal static class SampleWrites
     public const string Add = "torc.ts.add", Increase = "torc.ts.incrby", Decrease = "torc.ts.decrby", Delete = "torc.ts.del";
 
     /// <summary>
-    /// <c>torc.ts.madd key (time value)…</c>. The row keeps the answer for a while, so that is short:
-    /// <c>[whether it owes, the time of *, then place and reply of each sample whose reply is not its time]</c>.
+    /// <c>torc.ts.madd key (time value)…</c>. The reply is compact because the row stores it for a while, to answer
+    /// retries. It has a flag for pending roll-up updates, the time used for <c>*</c>, and then the index and result of
+    /// each sample whose result is not its own timestamp.
     /// </summary>
     public const string AddMany = "torc.ts.madd";
 
@@ -46,7 +47,9 @@ internal static class SampleWrites
     {
         var options = new SeriesOptions(SeriesSettings.Default, takesTime: true);
         Sample sample = default;
-        string? error = options.Read(context.Arguments, 3) ?? ReadSample(options.TimeAt == 0 ? "*"u8 : context.Arguments[options.TimeAt], context.Arguments[2], context.Now, out sample);
+        string? error = options.Read(context.Arguments, 3)
+            ?? ReadSample(options.TimeAt == 0 ? "*"u8 : context.Arguments[options.TimeAt],
+            context.Arguments[2], context.Now, out sample);
         error ??= double.IsNaN(sample.Value) ? SeriesErrors.BadValue : null;
         if (error is not null)
             context.Reply.Error(error);
@@ -85,7 +88,9 @@ internal static class SampleWrites
         for (int place = 2; place + 1 < context.Arguments.Count; place += 2)
         {
             long time = 0;
-            string? error = ReadSample(context.Arguments[place], context.Arguments[place + 1], context.Now, out Sample sample) ?? TryAdd(row, ref change, sample, row.Head.Settings.Policy, out time);
+            string? error =
+                ReadSample(context.Arguments[place], context.Arguments[place + 1], context.Now, out Sample sample)
+                ?? TryAdd(row, ref change, sample, row.Head.Settings.Policy, out time);
             if (error is not null || time != sample.Time)
                 (others ??= []).Add(((place / 2) - 1, time, error));
         }
@@ -102,15 +107,20 @@ internal static class SampleWrites
 
     private static void AddOne(ref WriteContext context, in SeriesOptions options, Sample sample, bool isSum)
     {
-        using SeriesRow row = context.IsLive ? SeriesAccess.Open(context.Row) : new SeriesRow(new ElementReader(SeriesAccess.Kind, default, 0), options.NewHead);
+        using SeriesRow row = context.IsLive
+            ? SeriesAccess.Open(context.Row)
+            : new SeriesRow(new ElementReader(SeriesAccess.Kind, default, 0), options.NewHead);
         var change = new SeriesChange(row, context.Request.Key, context.Now);
         string? error = change.OwesTooMuch ? OwesTooMuch : null;
         if (isSum && row.Newest is { } newest)
         {
-            // The clock of a new coordinator may be behind that of the last one.
+            // A new coordinator's clock may be behind the previous coordinator's, so an automatic timestamp is raised
+            // to that of the newest sample.
             bool isOfClock = options.TimeAt == 0 || context.Arguments[options.TimeAt] is [(byte)'*'];
             sample = new Sample(isOfClock ? Math.Max(sample.Time, newest.Time) : sample.Time, newest.Value + sample.Value);
-            error ??= sample.Time < newest.Time ? SeriesErrors.Mark + "timestamp must be equal to or higher than the maximum existing timestamp" : double.IsFinite(sample.Value) ? null : SeriesErrors.BadValue;
+            error ??= sample.Time < newest.Time
+                ? SeriesErrors.Mark + "timestamp must be equal to or higher than the maximum existing timestamp"
+                : double.IsFinite(sample.Value) ? null : SeriesErrors.BadValue;
         }
         long time = 0;
         error ??= TryAdd(row, ref change, sample, isSum ? DuplicatePolicy.Last : options.OnDuplicate ?? row.Head.Settings.Policy, out time);
@@ -126,7 +136,7 @@ internal static class SampleWrites
         return !isValid ? SeriesErrors.BadValue : time < 0 ? SeriesErrors.BadTime : null;
     }
 
-    /// <summary>Returns the error, or null and the time to answer.</summary>
+    /// <summary>Adds a sample, and gets the timestamp for the reply. Returns the error, or null on success.</summary>
     private static string? TryAdd(scoped in SeriesRow row, ref SeriesChange change, Sample sample, DuplicatePolicy policy, out long time)
     {
         Addition outcome = change.Add(sample, policy);

@@ -5,12 +5,12 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.TimeSeries;
 
-/// <summary>How handlers open a series, and store it.</summary>
+/// <summary>Helpers that open the time series at a key and store the changes to it.</summary>
 internal static class SeriesAccess
 {
     public const RowKind Kind = RowKind.Series;
 
-    /// <summary>False, with the error written: the key holds none.</summary>
+    /// <summary>Writes an error and returns false if the key is missing or is not a time series.</summary>
     public static bool IsSeries(bool isLive, RowKind kind, ByteWriter reply)
     {
         if (!isLive)
@@ -24,14 +24,14 @@ internal static class SeriesAccess
 
     public static bool HasSeries(this scoped in WriteContext context) => IsSeries(context.IsLive, context.Row.Kind, context.Reply);
 
-    /// <summary>A reply of a handler that says so.</summary>
+    /// <summary>Returns whether a reply is one of the errors of <see cref="IsSeries"/>.</summary>
     public static bool FoundNone(ReadOnlySpan<byte> reply) => reply.StartsWith("-WRONGTYPE"u8) || reply.StartsWith("-ERR TSDB: the key does not exist"u8);
 
     public static SeriesRow Open(scoped in RowView row) => new(new ElementReader(row, 0));
 
-    /// <param name="context">Of a key that holds the series, or nothing.</param>
-    /// <param name="row">Changed.</param>
-    /// <param name="head">Empty: it stays.</param>
+    /// <param name="context">The write context of a key that holds the series or does not exist yet.</param>
+    /// <param name="row">The modified series.</param>
+    /// <param name="head">The new encoded metadata, or empty to keep the current metadata.</param>
     public static void Store(ref WriteContext context, scoped in SeriesRow row, scoped ReadOnlySpan<byte> head)
     {
         if (!context.TryPartialElements(Kind, out ElementTable elements))

@@ -11,8 +11,10 @@ namespace Torc.Commands.TimeSeries;
 internal static class SeriesCommands
 {
     private const string Since = "1.0.0";
-    private const string Settings = "[RETENTION milliseconds] [DUPLICATE_POLICY policy] [IGNORE time difference] [ENCODING encoding] [CHUNK_SIZE bytes] [LABELS [label value ...]]";
-    private const string Query = "from to [LATEST] [FILTER_BY_TS time [time ...]] [FILTER_BY_VALUE min max] [COUNT count] [ALIGN align] [AGGREGATION aggregator milliseconds] [BUCKETTIMESTAMP which] [EMPTY]";
+    private const string Settings = "[RETENTION milliseconds] [DUPLICATE_POLICY policy] [IGNORE time difference] "
+        + "[ENCODING encoding] [CHUNK_SIZE bytes] [LABELS [label value ...]]";
+    private const string Query = "from to [LATEST] [FILTER_BY_TS time [time ...]] [FILTER_BY_VALUE min max] "
+        + "[COUNT count] [ALIGN align] [AGGREGATION aggregator milliseconds] [BUCKETTIMESTAMP which] [EMPTY]";
     private const string Filter = "[WITHLABELS | SELECTED_LABELS label [label ...]] FILTER filter [filter ...]";
     private const string Groups = $"{Query} {Filter} [GROUPBY label REDUCE reducer]";
 
@@ -53,7 +55,8 @@ internal static class SeriesCommands
         Many("ts.mrevrange", -5, Groups, SeriesAnswer.Samples, "Like TS.MRANGE, but newest first."),
         Many("ts.queryindex", -2, "filter [filter ...]", SeriesAnswer.Keys,
             "Lists the keys of the series whose labels match the filters."),
-        Family.Plan("ts.info", -2, Since, "key [DEBUG]", static () => new InfoPlan(), KeyPositions.One, ["RO access"], "Returns the size, settings, labels and rules of a series."),
+        Family.Plan("ts.info", -2, Since, "key [DEBUG]", static () => new InfoPlan(), KeyPositions.One, ["RO access"],
+            "Returns the size, settings, labels and rules of a series."),
         Internal(Family.Change(SampleWrites.AddMany, -4, Since, "", SampleWrites.OnAddMany, "RW insert", "Adds samples to one series.")
             with { Event = "ts.add" }),
         Internal(Family.Change(RollUpCommands.Link, 4, Since, "", RollUpCommands.OnLink, "RW update",
@@ -75,24 +78,32 @@ internal static class SeriesCommands
     private static CommandSpec Internal(CommandSpec spec) =>
         spec with { Flags = spec.Flags | CommandFlags.Internal, Traits = spec.Traits | CommandTraits.OrdinaryStep };
 
-    /// <summary>A client's command, and the internal one that it runs first.</summary>
+    /// <summary>
+    /// Creates the specs of a public write command and of the internal command that its plan issues before updating
+    /// roll-ups.
+    /// </summary>
     private static CommandSpec[] Write(string inner, int arity, string syntax, WriteHandler handler, string summary, bool grows = true) =>
     [
-        Family.Plan(inner["torc.".Length..], arity, Since, syntax, () => new SampleWritePlan(inner), KeyPositions.One, [grows ? "RW update" : "RW delete"], summary, isWrite: true, isFast: grows, grows),
+        Family.Plan(inner["torc.".Length..], arity, Since, syntax, () => new SampleWritePlan(inner), KeyPositions.One,
+            [grows ? "RW update" : "RW delete"], summary, isWrite: true, isFast: grows, grows),
         Internal(Family.Change(inner, arity, Since, "", handler, "RW update", summary, grows: grows))
             with { Event = inner["torc.".Length..] },
     ];
 
     private static CommandSpec Rule(string name, int arity, string syntax, bool creates, string summary) =>
-        Family.Plan(name, arity, Since, syntax, () => new RulePlan(creates), KeyPositions.Two, ["RW access update", "RW update"], summary, isWrite: true, grows: creates) with { IsTransaction = static _ => true };
+        Family.Plan(name, arity, Since, syntax, () => new RulePlan(creates), KeyPositions.Two,
+            ["RW access update", "RW update"], summary, isWrite: true, grows: creates)
+            with { IsTransaction = static _ => true };
 
-    private static CommandSpec Read(string name, int arity, string syntax, string summary) => Family.Read(name, arity, Since, syntax, SampleReads.OnRead, summary, isFast: name == "ts.get") with
+    private static CommandSpec Read(string name, int arity, string syntax, string summary) =>
+        Family.Read(name, arity, Since, syntax, SampleReads.OnRead, summary, isFast: name == "ts.get") with
     {
         KindFor = static arguments => RangeRequest.AsksForLatest(arguments) ? CommandKind.Plan : CommandKind.Read,
         MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Samples),
     };
 
-    private static CommandSpec Many(string name, int arity, string syntax, SeriesAnswer answer, string summary) => Family.Plan(name, arity, Since, syntax, () => new SeriesReadPlan(answer), KeyPositions.None, [], summary) with
+    private static CommandSpec Many(string name, int arity, string syntax, SeriesAnswer answer, string summary) =>
+        Family.Plan(name, arity, Since, syntax, () => new SeriesReadPlan(answer), KeyPositions.None, [], summary) with
     {
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
         MakeJob = static () => new SeriesListJob(isOfPrefix: false),
@@ -125,7 +136,11 @@ internal static class SeriesCommands
         }
         if (options.Settings.RetentionMs != row.Head.Settings.RetentionMs)
             new SeriesChange(row, context.Request.Key, context.Now).Retain(options.Settings.RetentionMs);
-        SeriesAccess.Store(ref context, row, (row.Head with { Settings = options.Settings, Labels = options.Labels is { } labels ? labels : row.Head.Labels }).Encode());
+        SeriesAccess.Store(ref context, row, (row.Head with
+        {
+            Settings = options.Settings,
+            Labels = options.Labels is { } labels ? labels : row.Head.Labels
+        }).Encode());
         context.Reply.Ok();
     }
 }

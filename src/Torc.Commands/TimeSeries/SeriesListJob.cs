@@ -31,7 +31,9 @@ internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
             PrefixIndexPartition? part;
             while ((part = TryLookAt(partition)) is null)
                 yield return ForBuild();
-            foreach ((byte[] key, PrefixIndexEntry entry) in part.Present.Where(entry => Accepts(entry.Key, entry.Value.Note)).OrderBy(static entry => entry.Value.Mark))
+            foreach ((byte[] key, PrefixIndexEntry entry) in part.Present
+                .Where(entry => Accepts(entry.Key, entry.Value.Note))
+                .OrderBy(static entry => entry.Value.Mark))
             {
                 partial.WriteBlob(key);
                 partial.WriteBlob(entry.Note);
@@ -53,7 +55,10 @@ internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
         return !isOfPrefix || key.AsSpan().StartsWith(Arguments[SeriesReadPlan.PrefixAt]);
     }
 
-    /// <summary>Samples do not count as changes, so copies agree while they come in.</summary>
+    /// <summary>
+    /// Indexes every series with its labels. New samples do not count as changes, so the replicas' digests agree during
+    /// ingestion.
+    /// </summary>
     private sealed class AllSeries : PrefixIndexScope
     {
         public override byte[] Prefix => [];

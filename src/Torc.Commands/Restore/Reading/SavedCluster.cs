@@ -6,8 +6,8 @@ namespace Torc.Commands.Restore.Reading;
 /// <summary>
 /// The contents of a cluster, read from the node logs in a backup. It owns those logs and is not thread-safe.
 /// </summary>
-/// <param name="map">Of that time.</param>
-/// <param name="logs">Any of them may be damaged, or not there.</param>
+/// <param name="map">The cluster map at the time of the backup.</param>
+/// <param name="logs">The shard logs, any of which may be damaged or missing.</param>
 public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) : IDisposable
 {
     private const int LostKeysKeptMax = 16;
@@ -18,24 +18,36 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
 
     public ClusterMap Map => map;
 
-    /// <summary>A paged value up to this length is returned in one piece, and a longer one as its trees.</summary>
+    /// <summary>
+    /// A paged (disk-backed) value up to this length is returned in one piece. A longer value is read on demand.
+    /// </summary>
     public int FlatBytesMax { get; set; } = 4 << 20;
 
     public IReadOnlyList<SavedLog> Logs => logs;
 
-    /// <summary>Keys that were read so far whose newest value lies in parts that no log has. They have an earlier value, or none.</summary>
+    /// <summary>
+    /// The number of keys read so far whose newest value needs chunks that no log has. Such a key gets an earlier
+    /// value, or none.
+    /// </summary>
     public long LostValues { get; private set; }
 
-    /// <summary>The first of them.</summary>
+    /// <summary>The first few keys that <see cref="LostValues"/> counts.</summary>
     public IReadOnlyList<(byte Keyspace, byte[] Key)> LostKeys => _lostKeys;
 
-    /// <summary>What the fullest copy of each partition counts, without a look at the rows: keys that have expired or were flushed may be among them.</summary>
+    /// <summary>
+    /// Adds up the key counts of each partition's fullest replica. It reads no rows, so expired and flushed keys may be
+    /// included.
+    /// </summary>
     public long EstimateKeys(byte keyspace) =>
-        Enumerable.Range(0, map.PartitionCount).Sum(partition => logs.Select(log => log.Counts(map.Places.PlaceOf(keyspace), (ushort)partition).Live).DefaultIfEmpty().Max());
+        Enumerable.Range(0, map.PartitionCount).Sum(partition => logs
+            .Select(log => log.Counts(map.Places.PlaceOf(keyspace), (ushort)partition).Live)
+            .DefaultIfEmpty().Max());
 
-    /// <summary>The keys of a partition in one keyspace, each once. Those whose deadline is past are among them: see <see cref="HasEnded"/>.</summary>
-    /// <param name="keyspace">As clients called it.</param>
-    /// <param name="partition">Of <see cref="Map"/>.</param>
+    /// <summary>
+    /// Returns each key of one partition and database once. Expired keys are included; see <see cref="HasEnded"/>.
+    /// </summary>
+    /// <param name="keyspace">The database number as clients see it, which SWAPDB may have remapped.</param>
+    /// <param name="partition">A partition number in <see cref="Map"/>.</param>
     public IEnumerable<SavedValue> Values(byte keyspace, int partition)
     {
         _unapplied ??= SavedCommits.WritesByPartition(map, logs);
@@ -45,9 +57,11 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
         return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace), FlatBytesMax);
     }
 
-    /// <summary>Its deadline is reached at a time, or that of each of its fields.</summary>
+    /// <summary>Returns whether the key, or every one of its hash fields, has expired by the given time.</summary>
     public static bool HasEnded(SavedValue value, long wallMs) =>
-        value.Head.FirstEndMs(value.Bytes) <= wallMs && ((value.Head.DeadlineMs != 0 && value.Head.DeadlineMs <= wallMs) || !ElementReader.HasLive(value.Bytes, wallMs));
+        value.Head.FirstEndMs(value.Bytes) <= wallMs
+            && ((value.Head.DeadlineMs != 0 && value.Head.DeadlineMs <= wallMs)
+            || !ElementReader.HasLive(value.Bytes, wallMs));
 
     public void Dispose()
     {

@@ -1,15 +1,19 @@
-// Decides the write batches that were prepared but not resolved where the logs of a backup end.
+// Decides the outcome of the write batches (transactions) that were prepared but unresolved at the end of a backup's
+// logs.
 //
-// As in a recovery, the highest accepted proposal of the commit record decides, and a batch without one is dropped.
-// Logs end at different times, which adds two cases. If the record's logs end early, a row of the batch in any log
-// proves the commit. If they end late, the record may have been reused, and its earlier versions in those logs decide.
+// As in crash recovery, the highest accepted proposal in the batch's replicated commit record decides, and a batch
+// without a proposal is dropped. Logs end at different times, which adds two cases. If the commit record's logs end
+// early, a row of the batch in any log proves the commit. If they end late, a later batch may have reused the record,
+// so its earlier versions in those logs decide.
 
 using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
 
 namespace Torc.Commands.Restore.Reading;
 
-/// <summary>A committed write that a log has not applied. If it is a patch, that log has its base.</summary>
+/// <summary>
+/// A committed write that a log has not applied. If the write is a patch, that log has the row to apply it to.
+/// </summary>
 internal readonly record struct UnappliedWrite(SavedLog Log, BatchKey Key);
 
 internal static class SavedCommits

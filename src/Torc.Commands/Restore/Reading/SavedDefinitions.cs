@@ -11,31 +11,41 @@ namespace Torc.Commands.Restore.Reading;
 /// <summary>A named definition, and the client commands that recreate it.</summary>
 public sealed record Definition(string Name, IReadOnlyList<byte[][]> Commands);
 
-/// <summary>What a cluster held beside its keys, as the commands that make it again. So whoever restores it needs the rights to these commands.</summary>
+/// <summary>
+/// The indexes, functions, scripts and users in a backup, as the commands that recreate them. The user who restores
+/// them needs permission to run those commands.
+/// </summary>
 public sealed class SavedDefinitions(SavedCluster cluster)
 {
-    /// <summary>With their synonyms and aliases. A table of SQL is an index.</summary>
+    /// <summary>The search indexes with their synonyms and aliases. SQL tables are indexes too.</summary>
     public IReadOnlyList<Definition> Indexes => field ??= ReadIndexes();
 
     public IReadOnlyList<Definition> Libraries => field ??= ReadSources(ScriptStore.Functions.ToArray(), Words("FUNCTION LOAD REPLACE"));
 
-    /// <summary>Those that SCRIPT LOAD was given.</summary>
+    /// <summary>The scripts that were stored with SCRIPT LOAD.</summary>
     public IReadOnlyList<Definition> Scripts => field ??= ReadSources(ScriptStore.Scripts.ToArray(), Words("SCRIPT LOAD"));
 
     /// <summary>The names of the users that have rate limits.</summary>
     public IReadOnlyList<string> LimitedUsers => [.. Users.Where(static user => !user.Limits.IsNone).Select(NameOf)];
 
-    /// <summary>Of a restore into it that had not ended; empty when there was none.</summary>
+    /// <summary>
+    /// The progress note of a restore that was unfinished when the backup was taken, or empty if there was none.
+    /// </summary>
     public string RestoreNote => Encoding.UTF8.GetString(SystemValue(RestoreCommands.NoteKey.ToArray())?.Bytes ?? []);
 
-    /// <summary>Whether an import was unfinished, so that the saved expiry times may be held.</summary>
+    /// <summary>
+    /// Whether an import was unfinished. If so, the saved expiry times may still be postponed by that import.
+    /// </summary>
     public bool HasUnfinishedImport => SystemValue(ImportNote.Key.ToArray()) is { Bytes.Length: > 0 };
 
     private IReadOnlyList<User> Users => field ??= cluster.Map.Users.IsEmpty
         ? []
         : [.. UserTable.Decode(cluster.Map.Users.Span, CommandFamilies.CreateTable()).All];
 
-    /// <summary>The users for a cluster at the given level. Empty if the nodes had them from their settings.</summary>
+    /// <summary>
+    /// Returns the users, in commands that the target's cluster level supports. The list is empty if users were defined
+    /// in the nodes' settings.
+    /// </summary>
     public IReadOnlyList<Definition> UsersFor(int targetLevel) => [.. Users.Select(user => OfUser(user, targetLevel))];
 
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];

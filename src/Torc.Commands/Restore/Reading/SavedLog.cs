@@ -11,24 +11,24 @@ using Torc.Storage.Inspection;
 namespace Torc.Commands.Restore.Reading;
 
 /// <summary>One shard's log in a backup.</summary>
-/// <param name="Node">Whose it is.</param>
-/// <param name="Shard">Its index.</param>
-/// <param name="Shards">Of that node.</param>
-/// <param name="SegmentBytes">Of the log.</param>
-/// <param name="EndOffset">Up to which it counts.</param>
+/// <param name="Node">The ID of the node that wrote the log.</param>
+/// <param name="Shard">The shard's index within that node.</param>
+/// <param name="Shards">The node's number of shards.</param>
+/// <param name="SegmentBytes">The log's segment size.</param>
+/// <param name="EndOffset">The log offset at which the backup ends. Later records are ignored.</param>
 public sealed record SavedShard(ushort Node, int Shard, int Shards, int SegmentBytes, long EndOffset)
 {
-    /// <summary>What is known to be lacking in its files.</summary>
+    /// <summary>The data that is known to be missing from the log's files.</summary>
     public IReadOnlyList<Damage> Missing { get; init; } = [];
 }
 
 /// <summary>
-/// A shard's log as it was up to an offset, opened as a node opens its own. It keeps the key directory in memory, and rows whose edits were not written whole yet.
-/// All other rows are read when they are asked for. Single-threaded.
+/// A shard's log up to a given offset, opened as in a node's recovery. It keeps the key directory in memory, along with
+/// large rows whose edits have not been written as a full row yet. All other rows are read on demand. Not thread-safe.
 /// </summary>
 public sealed class SavedLog : IDisposable
 {
-    /// <summary>Of the rows that are held at a time, about.</summary>
+    /// <summary>Approximate limits on the rows that a scan holds in memory at a time.</summary>
     private const int BatchBytes = 4 << 20, BatchRowsMax = 64;
 
     private readonly ShardStore? _store;
@@ -36,14 +36,20 @@ public sealed class SavedLog : IDisposable
     private readonly List<Damage> _damages;
     private readonly ILookup<ushort, WriteBatch> _sets;
 
-    /// <summary>Reads and verifies every record. What cannot be read is in <see cref="Damages"/>.</summary>
-    /// <param name="shard">Which log it is.</param>
-    /// <param name="files">Its segments, in clear. They are only read.</param>
-    /// <param name="partitions">Of its cluster.</param>
+    /// <summary>Reads and verifies every record, and reports unreadable data in <see cref="Damages"/>.</summary>
+    /// <param name="shard">Identifies the log.</param>
+    /// <param name="files">The log's decrypted segments, which are not modified.</param>
+    /// <param name="partitions">The cluster's partition count.</param>
     public SavedLog(SavedShard shard, IDisk files, int partitions)
     {
         (Shard, Files) = (shard, new PastLog(files, shard.SegmentBytes, shard.EndOffset));
-        var options = new StorageOptions { SegmentBytes = shard.SegmentBytes, ShardIndex = shard.Shard, ResidentBytesMax = 0, LargeRows = new LargeCollections() };
+        var options = new StorageOptions
+        {
+            SegmentBytes = shard.SegmentBytes,
+            ShardIndex = shard.Shard,
+            ResidentBytesMax = 0,
+            LargeRows = new LargeCollections()
+        };
         ShardStore.Open(Files, options, default, out _store, out RecoveryReport report);
         _damages = [.. shard.Missing, .. report.Damages];
         _sets = (_store is null ? [] : PendingBatches.Read(_store, Files)).ToLookup(static kept => kept.Batch.Partition, static kept => kept.Batch);
@@ -52,7 +58,8 @@ public sealed class SavedLog : IDisposable
             _damages.Add(new Damage("", 0, report.Refusal));
             return;
         }
-        _floors = GcWatermarks.Open(_store, Files, new HybridClock(default), SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
+        _floors = GcWatermarks.Open(_store, Files, new HybridClock(default),
+            SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
         Unwritten = TurnLog.ReadUnwritten(_store, Files, _floors);
         foreach ((_, PrepareMessage? part) in PreparedLog.Read(_store, Files))
         {
@@ -65,31 +72,41 @@ public sealed class SavedLog : IDisposable
 
     internal PastLog Files { get; }
 
-    /// <summary>The parts of write batches that are unresolved at the end of the log.</summary>
+    /// <summary>This shard's share of each write batch that is prepared but unresolved at the end of the log.</summary>
     internal List<PrepareMessage> Prepared { get; } = [];
 
-    /// <summary>The writes that the log lacks of a transaction that ran within one turn.</summary>
+    /// <summary>
+    /// The remaining writes of a single-shard transaction, if the log ends in the middle of its rows.
+    /// </summary>
     internal IReadOnlyList<BatchKey> Unwritten { get; } = [];
 
     public SavedShard Shard { get; }
 
-    /// <summary>More may be found while rows are read.</summary>
+    /// <summary>The damage found so far. Reading rows may add to it.</summary>
     public IReadOnlyList<Damage> Damages => _damages;
 
     public void Dispose() => _store?.Dispose();
 
-    /// <summary>The copy of a partition, if its node has one, is in this log.</summary>
+    /// <summary>
+    /// Returns whether the partition maps to this shard. The node is not necessarily one of its replicas.
+    /// </summary>
     internal bool IsFor(int partition) => partition % Shard.Shards == Shard.Shard;
 
-    /// <summary>What this copy does not hold at or below this stamp is deleted; 0: it cannot say.</summary>
+    /// <summary>
+    /// Returns the partition's GC watermark, or 0 if it is unknown. A write at or below this timestamp that this
+    /// replica lacks has been deleted.
+    /// </summary>
     internal ulong GarbageFloorOf(int partition) => _damages.Count == 0 ? _floors!.InEffect(partition) : 0;
 
     internal PartitionCounts Counts(byte keyspace, ushort partition) => _store?.Counts(keyspace, partition) ?? default;
 
-    /// <summary>Those that it had taken, and did not know to be over.</summary>
+    /// <summary>
+    /// Returns the batches of the legacy commit protocol that this replica had accepted but did not know to be
+    /// finished.
+    /// </summary>
     internal IEnumerable<WriteBatch> SetsOf(ushort partition) => _sets[partition];
 
-    /// <summary>Null: the key has no record that can be read.</summary>
+    /// <summary>Returns a key's row, or null if the key has no readable record.</summary>
     internal SavedRow? Find(in RecordKey key) => TryFind(key, out RecordView record) ? RowOf(record) : null;
 
     internal byte[]? FindPart(in RecordKey key) => TryFind(key, out RecordView record) ? record.Row.ToArray() : null;
@@ -98,7 +115,7 @@ public sealed class SavedLog : IDisposable
     internal bool Has(in RecordKey key) =>
         _store?.Find(key, null, out _, out _) is FindOutcome.Found or FindOutcome.Cold;
 
-    /// <summary>In ascending order of hash.</summary>
+    /// <summary>Enumerates a partition's rows in ascending order of key hash.</summary>
     internal IEnumerable<(ulong Hash, byte[] Key, SavedRow Row)> Rows(byte keyspace, ushort partition)
     {
         if (Counts(keyspace, partition) is not { Records: > 0 } counts)
@@ -138,7 +155,10 @@ public sealed class SavedLog : IDisposable
         return row;
     }
 
-    /// <summary>A file that was sound when it was opened may fail for each of its records: the first tells of all.</summary>
+    /// <summary>
+    /// Records only the first damage in each file, because a file that becomes unreadable may fail once for every
+    /// record.
+    /// </summary>
     private void Note(Damage? found)
     {
         Damage damage = found ?? new Damage("", 0, "a record cannot be read");

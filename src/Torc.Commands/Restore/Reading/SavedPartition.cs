@@ -1,11 +1,13 @@
-// What a cluster held of one partition, from the logs of its nodes. It does at once what the nodes would have come to by themselves:
+// Reconstructs one partition from the node logs in a backup. It computes the state on which the nodes would eventually
+// have converged:
 //
-// - The rows of all copies are merged, and so are the hints that fallbacks kept.
-// - What a copy does not hold at or below its garbage floor is deleted, unless the copy that holds it has that floor too (docs/internals/tombstones.md).
-// - Rows are joined with the floor of a flush.
+// - The rows of all replicas are merged, along with the hints that fallback nodes stored.
+// - A write that a replica lacks at or below its GC watermark (up to which tombstones were collected) counts as
+//   deleted, unless the replica that has the write has reached that watermark too (docs/internals/tombstones.md).
+// - Writes below the flush watermark, which is the version of the last FLUSHDB, are dropped.
 // - Committed transactions are completed (SavedCommits). Below cluster level 7, the rule of BatchRecovery applies.
 //
-// Copies are read side by side in order of hash, so only a few rows of each are in memory.
+// The replicas are merged in key hash order, so only a few rows of each are in memory.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
@@ -21,10 +23,10 @@ namespace Torc.Commands.Restore.Reading;
 
 internal sealed class SavedPartition
 {
-    /// <param name="Hash">Of the key.</param>
-    /// <param name="Key">Of the row.</param>
-    /// <param name="Row">What one source has.</param>
-    /// <param name="Copy">That has it as its own; null for a hint, or for a row of a set.</param>
+    /// <param name="Hash">The key's hash.</param>
+    /// <param name="Key">The row's key.</param>
+    /// <param name="Row">One source's version of the row.</param>
+    /// <param name="Copy">The log that stores the row, or null if it comes from a hint or a write batch.</param>
     private readonly record struct Held(ulong Hash, byte[] Key, SavedRow Row, SavedLog? Copy);
 
     private readonly ushort _partition;
@@ -33,11 +35,13 @@ internal sealed class SavedPartition
     private readonly List<(byte Keyspace, Held Row)> _ofSets = [];
     private readonly List<(byte Keyspace, ulong Hash, byte[] Name, SavedLog Log)> _hints = [];
 
-    /// <param name="map">Of that time.</param>
-    /// <param name="logs">Of all nodes.</param>
-    /// <param name="partition">Which one.</param>
+    /// <param name="map">The cluster map at the time of the backup.</param>
+    /// <param name="logs">The logs of all nodes.</param>
+    /// <param name="partition">The partition to reconstruct.</param>
     /// <param name="unapplied">The partition's committed writes that some log has not applied.</param>
-    /// <param name="onLost">Is told the keyspace and the key of a value whose parts no log has.</param>
+    /// <param name="onLost">
+    /// Called with the keyspace and the key of each value that needs a chunk that no log has.
+    /// </param>
     public SavedPartition(
         ClusterMap map, IEnumerable<SavedLog> logs, ushort partition, IEnumerable<UnappliedWrite> unapplied,
         Action<byte, byte[]> onLost)
@@ -53,15 +57,17 @@ internal sealed class SavedPartition
                     _hints.Add((keyspace, StableHash.Hash64(key), name, log));
             }
         }
-        IEnumerable<WriteBatch> sets = _logs.SelectMany(log => log.SetsOf(partition)).OrderByDescending(static set => set.Newest).DistinctBy(static set => (set.Name, set.Entries[0].GateKey));
+        IEnumerable<WriteBatch> sets = _logs.SelectMany(log => log.SetsOf(partition))
+            .OrderByDescending(static set => set.Newest)
+            .DistinctBy(static set => (set.Name, set.Entries[0].GateKey));
         foreach (WriteBatch set in sets.Reverse())
             Finish(set);
         foreach ((SavedLog log, BatchKey key) in unapplied)
             Apply(key.Entry, log.Find(key.RecordKey) ?? SavedRow.Absent);
     }
 
-    /// <summary>The keys of a keyspace that have a value, whether or not its deadline is past.</summary>
-    /// <param name="keyspace">Where rows are stored.</param>
+    /// <summary>Enumerates the keys that have a value, including expired keys.</summary>
+    /// <param name="keyspace">The storage keyspace, which differs from the database number after SWAPDB.</param>
     /// <param name="flatBytesMax">See <see cref="SavedCluster.FlatBytesMax"/>.</param>
     public IEnumerable<SavedValue> Values(byte keyspace, int flatBytesMax)
     {
@@ -88,7 +94,7 @@ internal sealed class SavedPartition
         }
     }
 
-    /// <returns>False: the source is at its end.</returns>
+    /// <returns>False if the source is exhausted.</returns>
     private static bool TakeOfHash(IEnumerator<Held> source, ulong hash, List<Held> rows)
     {
         while (source.Current.Hash == hash)
@@ -113,7 +119,9 @@ internal sealed class SavedPartition
     }
 
     private SavedRow FlushFloorOf(byte keyspace) =>
-        keyspace == KeyspaceSettings.SystemId ? SavedRow.Absent : SavedRow.Of(RowView.Tombstone(Find(KeyspaceSettings.SystemId, [keyspace]).View().BaseVersion));
+        keyspace == KeyspaceSettings.SystemId
+            ? SavedRow.Absent
+            : SavedRow.Of(RowView.Tombstone(Find(KeyspaceSettings.SystemId, [keyspace]).View().BaseVersion));
 
     private SavedRow Find(byte keyspace, byte[] key)
     {
@@ -154,7 +162,7 @@ internal sealed class SavedPartition
         else
             _onLost(entry.Keyspace, entry.Key);
         if (full.IsPatch)
-            return; // its base has been replaced or flushed
+            return; // the row that the patch applies to has been replaced or flushed
         var row = new SavedRow(entry.Stamp, full.Row);
         _ofSets.Add((entry.Keyspace, new Held(StableHash.Hash64(entry.Key), entry.Key, row, null)));
     }
@@ -170,7 +178,10 @@ internal sealed class SavedPartition
             Apply(part, rows[index]);
     }
 
-    /// <summary>Copies may have cut one row into different parts. When those of the newest are not to be had, the next row counts.</summary>
+    /// <summary>
+    /// Merges a key's rows and reads its value. Replicas may have chunked the same row differently, so if chunks of the
+    /// newest row are missing, the next row is tried.
+    /// </summary>
     private SavedValue? ValueOf(byte keyspace, byte[] key, List<Held> rows, SavedRow flushFloor, int flatBytesMax)
     {
         for (Version unreadable = Version.None; ;)
@@ -189,7 +200,10 @@ internal sealed class SavedPartition
         }
     }
 
-    /// <summary>A flat value loses the flag of <see cref="NameOrder"/>, which old nodes cannot read.</summary>
+    /// <summary>
+    /// Reads a row's value, or returns null if chunks are missing. A value that is returned in one piece loses its
+    /// <see cref="NameOrder"/> flag, which older nodes cannot read.
+    /// </summary>
     private SavedValue? Read(byte keyspace, byte[] key, in RowView row, int flatBytesMax)
     {
         byte[]? bytes;

@@ -5,14 +5,17 @@ using Torc.Storage;
 
 namespace Torc.Commands.Restore.Reading;
 
-/// <summary>The chunks and tree nodes of one key. They are named by their content, so any log will do.</summary>
+/// <summary>
+/// Finds the chunks and tree nodes of one large value in a backup. They are content-addressed, so any replica's log can
+/// supply them.
+/// </summary>
 internal sealed class SavedParts(SavedLog[] logs, byte keyspace, ushort partition, byte[] key)
 {
     public byte[]? FindChunk(ChunkId chunk) => Find(KeyOf(chunk));
 
     public byte[]? FindNode(ChunkId node) => Find(NodeKeyOf(node));
 
-    /// <summary>Does not read the node.</summary>
+    /// <summary>Returns whether any log has the tree node, without reading it.</summary>
     public bool HasNode(ChunkId node) => Array.Exists(logs, log => log.Has(NodeKeyOf(node)));
 
     private RecordKey KeyOf(ChunkId chunk) => ChunkOwner.KeyOf(chunk, new RecordKey(keyspace, partition, key));

@@ -6,7 +6,8 @@ using Torc.Storage.Inspection;
 namespace Torc.Commands.Restore.Reading;
 
 /// <summary>
-/// The proposals that one log has accepted for some batches, even if their records were reused since.
+/// Finds the commit or abort proposals that one replica's log has accepted for the given write batches. If a later
+/// batch has reused a commit record, the log is searched for the record's older versions.
 /// </summary>
 internal sealed class SavedProposals : IInspectionVisitor
 {

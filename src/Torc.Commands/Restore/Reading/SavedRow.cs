@@ -13,14 +13,16 @@ public sealed record SavedValue(byte[] Key, ValueHead Head, byte[] Bytes)
     public long Length => Bytes.Length + (Trees?.ContentLength ?? 0);
 }
 
-/// <summary>A row that outlives the look at its record. One in parts is its stub.</summary>
+/// <summary>
+/// A copy of a row that stays valid after its log record is released. For a chunked row, it holds the manifest.
+/// </summary>
 internal readonly record struct SavedRow(Version Version, byte[] Bytes)
 {
     public static SavedRow Absent { get; } = new(Version.None, []);
 
     public static SavedRow Of(in RowView row) => new(row.MaxVersion, row.Encoded.ToArray());
 
-    /// <summary>Null: the record is no row.</summary>
+    /// <summary>Copies a record's row. Returns null if the record is not a valid row.</summary>
     public static SavedRow? Of(in RecordView record)
     {
         SavedRow? saved = LocalRows.TryDecode(record, out RowView row) ? Of(row) : null;

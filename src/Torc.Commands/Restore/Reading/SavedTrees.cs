@@ -6,8 +6,9 @@ using Torc.Node.Replication.Paging;
 namespace Torc.Commands.Restore.Reading;
 
 /// <summary>
-/// A paged value in a backup. Opening it replays its journal, so it holds the nodes that the journal changes, as the
-/// source node did, and a small cache. All other nodes are read from the logs on demand, on one thread at a time.
+/// A paged value in a backup: a large collection that is stored as tree nodes plus a journal of later edits. Opening it
+/// replays the journal, so it holds the changed tree nodes in memory, as the server did, along with a small cache. All
+/// other nodes are read from the logs on demand, on one thread at a time.
 /// </summary>
 public sealed class SavedTrees : IPagedContent, INodeSource
 {
@@ -59,7 +60,7 @@ public sealed class SavedTrees : IPagedContent, INodeSource
         return bytes.IsEmpty ? PageFault.Damaged : PageFault.None;
     }
 
-    /// <summary>Returns null if no log has some node or some chunk of the journal.</summary>
+    /// <summary>Returns null if a tree node or a journal chunk is missing from all logs.</summary>
     /// <param name="row">A paged row that nothing else uses.</param>
     /// <param name="parts">The chunks and nodes of its key.</param>
     internal static SavedTrees? Open(LargeRow row, SavedParts parts)

@@ -4,14 +4,18 @@ using Torc.Search.Aggregates;
 namespace Torc.Commands.Search.Indexes;
 
 /// <summary>The unread rows of an FT.AGGREGATE WITHCURSOR.</summary>
-/// <param name="Id">As clients name it.</param>
-/// <param name="Birth">Of its index.</param>
-/// <param name="Result">Only who has taken the cursor may touch it.</param>
-/// <param name="Count">Rows of a read that names no number.</param>
-/// <param name="IdleMs">It goes when nobody reads it for so long.</param>
+/// <param name="Id">The ID that clients pass to FT.CURSOR.</param>
+/// <param name="Birth">The creation epoch of the cursor's index, which identifies that index.</param>
+/// <param name="Result">
+/// The remaining rows. Only the caller that has taken the cursor from <see cref="Cursors"/> may use them.
+/// </param>
+/// <param name="Count">The number of rows that a read without COUNT returns.</param>
+/// <param name="IdleMs">The idle time after which the cursor is deleted.</param>
 internal sealed record Cursor(long Id, ulong Birth, AggregateResult Result, int Count, long IdleMs);
 
-/// <summary>The cursors of a node. Who reads one takes it out, and puts it back. Any thread may use them.</summary>
+/// <summary>
+/// A node's open cursors. A reader removes a cursor while using it, and adds it again afterward. Thread-safe.
+/// </summary>
 public sealed class Cursors
 {
     private sealed record Kept(Cursor Cursor, long Bytes, long UntilMicros);
@@ -24,7 +28,7 @@ public sealed class Cursors
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>Why there is no room for one more, as an error's text; null when there is.</summary>
+    /// <summary>Returns the error if another cursor of this size would exceed a limit, and otherwise null.</summary>
     internal string? Shortage(long bytes, IndexOptions options) =>
         Count >= options.CursorsMax ? $"ERR this node has reached its limit of {options.CursorsMax} cursors "
             + "(search-cursors-max); read some to the end, or close them with FT.CURSOR DEL"
@@ -39,7 +43,9 @@ public sealed class Cursors
             Note(kept, 1);
     }
 
-    /// <summary>Null: this node has none of that id for the index.</summary>
+    /// <summary>
+    /// Removes and returns a cursor. Returns null if this node has no cursor with that ID for the index.
+    /// </summary>
     internal Cursor? Take(long id, ulong birth) => _kept.TryGetValue(id, out Kept? kept) && kept.Cursor.Birth == birth && TryRemove(kept) ? kept.Cursor : null;
 
     internal void OnTick(Instant now)

@@ -4,42 +4,54 @@ using Torc.Search.Definitions;
 
 namespace Torc.Commands.Search.Indexes;
 
-/// <summary>An index of the cluster.</summary>
-/// <param name="Definition">As it is now.</param>
-/// <param name="Birth">The epoch of the map that created it: another index of the same name has another.</param>
-/// <param name="Revision">The epoch of the map that last changed it. A map changes one index, so this names index and definition on every node.</param>
-/// <param name="CreatedMs">By the clock of the node that was asked.</param>
+/// <summary>A search index in the cluster's catalog.</summary>
+/// <param name="Definition">The current definition.</param>
+/// <param name="Birth">
+/// The epoch of the cluster map that created the index, which distinguishes it from earlier indexes with the same name.
+/// </param>
+/// <param name="Revision">
+/// The epoch of the cluster map that last changed the index. Each map changes only one index, so this identifies both
+/// the index and its definition on every node.
+/// </param>
+/// <param name="CreatedMs">The creation time, by the clock of the node that received FT.CREATE.</param>
 internal sealed record IndexEntry(IndexDefinition Definition, ulong Birth, ulong Revision, long CreatedMs)
 {
     public string Name => Definition.Name;
 }
 
 /// <summary>
-/// All indexes and aliases, as the cluster map holds them. Immutable. Without any index it has no bytes.
+/// All indexes and aliases, as stored in the cluster map. Immutable. An empty catalog is encoded as zero bytes.
 /// <code>
-/// | format u8 (1) | indexes u16 | (birth u64 | revision u64 | created ms i64 | definition blob) … | aliases u16 | (name blob | birth of its index u64) … |
+///  format u8 (1) | index count u16 | indexes | alias count u16 | aliases
+///  index: creation epoch u64 | revision u64 | created ms i64 | definition blob
+///  alias: name blob | creation epoch of its index u64
 /// </code>
 /// </summary>
 internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry> Indexes, ImmutableSortedDictionary<string, ulong> Aliases)
 {
-    /// <summary>Each write looks at the prefixes of all.</summary>
+    /// <summary>
+    /// The number of indexes is limited because every write is compared with the prefixes of all indexes.
+    /// </summary>
     public const int IndexesMax = 256;
 
     public const int AliasesMax = 4_096;
 
-    /// <summary>As in Redis, indexes are about database 0.</summary>
+    /// <summary>As in Redis, only database 0 can be indexed.</summary>
     public const byte Keyspace = 0;
 
     private const byte Format = 1;
 
-    public static IndexCatalog Empty { get; } = new(ImmutableSortedDictionary.Create<string, IndexEntry>(StringComparer.Ordinal), ImmutableSortedDictionary.Create<string, ulong>(StringComparer.Ordinal));
+    public static IndexCatalog Empty { get; } = new(
+        ImmutableSortedDictionary.Create<string, IndexEntry>(StringComparer.Ordinal),
+        ImmutableSortedDictionary.Create<string, ulong>(StringComparer.Ordinal));
 
-    /// <summary>The index of a name, or of an alias.</summary>
-    public IndexEntry? Find(string name) => Indexes.GetValueOrDefault(name) ?? (Aliases.TryGetValue(name, out ulong birth) ? Indexes.Values.First(index => index.Birth == birth) : null);
+    /// <summary>Finds an index by its name or an alias.</summary>
+    public IndexEntry? Find(string name) => Indexes.GetValueOrDefault(name)
+        ?? (Aliases.TryGetValue(name, out ulong birth) ? Indexes.Values.First(index => index.Birth == birth) : null);
 
     public IndexCatalog With(IndexEntry index) => this with { Indexes = Indexes.SetItem(index.Name, index) };
 
-    /// <summary>Its aliases go with it.</summary>
+    /// <summary>Returns the catalog without an index and its aliases.</summary>
     public IndexCatalog Without(IndexEntry index) =>
         new(Indexes.Remove(index.Name), Aliases.RemoveRange(Aliases.Where(alias => alias.Value == index.Birth).Select(static alias => alias.Key)));
 
@@ -66,7 +78,10 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         return to.Written.ToArray();
     }
 
-    /// <summary>Of a map that the voters decided, at a level that this node knows.</summary>
+    /// <summary>
+    /// Decodes the catalog of a committed cluster map. This node supports that map's format, so malformed bytes
+    /// indicate a bug.
+    /// </summary>
     public static IndexCatalog Decode(ReadOnlySpan<byte> bytes)
     {
         IndexCatalog catalog = Empty;

@@ -19,11 +19,17 @@ namespace Torc.Commands.Search.Indexes;
 /// <summary>
 /// Parses a whole query command. The receiving node and each replica parse it with the same index definition.
 /// </summary>
-internal delegate bool QuestionReader(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error);
+internal delegate bool QuestionReader(
+    IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+    [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error);
 
-/// <summary>A question to one shard's part of an index, which the order names by its revision.</summary>
-/// <param name="read">Parses it.</param>
-/// <param name="hasQuery">Its answer depends only on the documents that its query matches, and not on all.</param>
+/// <summary>
+/// Runs a search request on one shard's part of an index. The task identifies the index by its revision.
+/// </summary>
+/// <param name="read">Parses the request.</param>
+/// <param name="hasQuery">
+/// Whether the result depends only on the documents that match a query, rather than on all documents.
+/// </param>
 internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, IDocumentSource
 {
     private const string Changed = "UNAVAILABLE the index is being changed";
@@ -35,8 +41,8 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     private int _resets;
     private bool _hasBegun;
     private PendingIoWait _waitsFor;
-    private ulong _coldHash; // of the key whose row it waited for
-    private byte[][]? _wantedFields; // of the paged hash that is being read
+    private ulong _coldHash; // the hash of the key whose row was last requested from disk
+    private byte[][]? _wantedFields; // the fields to copy from the paged (disk-backed) hash being read
 
     public override bool HasDigests => _digested is not null;
 
@@ -46,7 +52,9 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
 
     private SearchLimits Limits => Shard.Options.Search.Limits;
 
-    /// <summary>FT.INFO tells how far a build is.</summary>
+    /// <summary>
+    /// Whether the request may run during a build. FT.INFO may, because it reports the build's progress.
+    /// </summary>
     private bool TakesUnbuilt => _question is InfoQuery && CurrentTask.Purpose != TaskPurpose.List;
 
     public override ulong DigestOf(ushort partition) => _digested!.DigestOf(partition);
@@ -182,7 +190,10 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
 
     private bool Covers(StaleKey stale) => _index!.Entry.Definition.Covers(stale.Key);
 
-    /// <summary>Where there are other copies this one stops counting, and they answer.</summary>
+    /// <summary>
+    /// Reports an unreadable record. If there are other replicas, this one is marked as catching up and they answer
+    /// instead. Otherwise the query fails.
+    /// </summary>
     private void OnDamaged(ushort partition)
     {
         Shard.OnDamagedRecord(partition);
@@ -200,7 +211,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         return new RunScope(partitions, WallMs, Limits, wantsDigests);
     }
 
-    /// <summary>Null: it is over.</summary>
+    /// <summary>Runs one step. Returns the event to wait for, or null if the run has finished or failed.</summary>
     private PendingIoWait? Step(PartRun run)
     {
         StepOutcome outcome = run.Step(this);

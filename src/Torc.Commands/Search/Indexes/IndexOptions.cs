@@ -6,26 +6,28 @@ namespace Torc.Commands.Search.Indexes;
 /// <summary>The tunables of indexes and their queries.</summary>
 public sealed record IndexOptions
 {
-    /// <summary>Of a query that is given no limit.</summary>
+    /// <summary>The longest query timeout, which also applies to a query that asks for no limit.</summary>
     public const int TimeoutMsMax = 3_600_000;
 
     /// <summary>The highest value of <see cref="SearchLimits.ResultsMax"/>.</summary>
     public const int ResultsLimitMax = 100_000_000;
 
-    /// <summary>Of a query that names none; 0: <see cref="TimeoutMsMax"/>.</summary>
+    /// <summary>The timeout of a query without the TIMEOUT option. 0 means <see cref="TimeoutMsMax"/>.</summary>
     public int TimeoutMs { get; init; } = 10_000;
 
     public SearchLimits Limits { get; init; } = SearchLimits.Default;
 
-    /// <summary>Of all indexes of this node, divided evenly among its shards.</summary>
+    /// <summary>The memory limit for all indexes of this node, divided evenly among its shards.</summary>
     public long IndexBytesMax { get; init; } = long.MaxValue;
 
-    /// <summary>Rows that this node looks at in a second to build indexes, divided evenly among its shards.</summary>
+    /// <summary>
+    /// The rows per second that this node may scan to build indexes, divided evenly among its shards.
+    /// </summary>
     public int BuildRowsPerSecondMax { get; init; } = 100_000;
 
     public int CursorsMax { get; init; } = 1_024;
 
-    /// <summary>A cursor that nobody reads for so long goes. MAXIDLE may ask for less.</summary>
+    /// <summary>The idle time after which a cursor is deleted. MAXIDLE can shorten it.</summary>
     public int CursorIdleMsMax { get; init; } = 300_000;
 
     /// <summary>Flushing database 0 also drops all indexes, as in Redis.</summary>

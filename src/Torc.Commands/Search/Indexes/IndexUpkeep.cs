@@ -13,15 +13,19 @@ namespace Torc.Commands.Search.Indexes;
 /// </summary>
 internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo(shard)
 {
-    /// <summary>Others have their turn after so many rows; a value counts as one more for so many bytes.</summary>
+    /// <summary>
+    /// The work yields after RowsPerStep rows. Every BytesPerRow bytes of a value count as one more row.
+    /// </summary>
     private const int RowsPerStep = 64, BytesPerRow = 1_024;
 
-    /// <summary>A build leaves longer rows to the stale keys: a range of many would make a long step.</summary>
+    /// <summary>
+    /// A build queues longer rows as stale keys, because indexing many of them in one scan step would block the shard.
+    /// </summary>
     private const int BuiltBytesMax = 16 << 10;
 
     private const int StalePerTickMax = 4_096;
 
-    /// <summary>Of the engine's work, what counts as one step.</summary>
+    /// <summary>The budget for one step of the search engine's maintenance.</summary>
     private const int EngineWork = Torc.Search.Running.PartRun.StepWork;
 
     private long _rowsLeft, _sinceTurn, _pathStepsEnd;
@@ -37,7 +41,10 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         }
     }
 
-    /// <summary>A short row may take long too, by the paths of a schema.</summary>
+    /// <summary>
+    /// Whether JSONPath evaluation has used up this step's budget. A schema's paths can make even a short row
+    /// expensive.
+    /// </summary>
     private bool HavePathsTakenLong => indexes.PathSteps >= _pathStepsEnd;
 
     public void OnTick()

@@ -4,26 +4,31 @@ using Torc.Node;
 namespace Torc.Commands.Search.Indexes;
 
 /// <summary>The status of the indexes on a node, or on one of its shards.</summary>
-/// <param name="Bytes">Of memory.</param>
-/// <param name="Documents">In all copies here, expired ones that are not deleted yet included.</param>
-/// <param name="Unbuilt">Partitions that are still to be built, counted for each index.</param>
-/// <param name="GivenUp">Parts of indexes that did not fit their shard's memory.</param>
+/// <param name="Bytes">The memory that the indexes use.</param>
+/// <param name="Documents">
+/// The documents in all local replicas, including expired documents that have not been deleted yet.
+/// </param>
+/// <param name="Unbuilt">The partitions that remain to be built, summed over all indexes.</param>
+/// <param name="GivenUp">The number of per-shard indexes that were unloaded for lack of memory.</param>
 public sealed record IndexFigures(long Bytes, long Documents, int Unbuilt, int GivenUp)
 {
     public static IndexFigures None { get; } = new(0, 0, 0, 0);
 }
 
-/// <summary>What a node has of indexes beside its shards' parts. Any thread may use it.</summary>
+/// <summary>
+/// The node-wide index state: the decoded catalog, statistics and cursors. The shards hold the indexed data.
+/// Thread-safe.
+/// </summary>
 public sealed class NodeIndexes(TorcNode node)
 {
     private sealed record Decoded(ReadOnlyMemory<byte> Bytes, IndexCatalog Catalog);
 
     private Decoded _last = new(default, IndexCatalog.Empty);
 
-    /// <summary>Of the cluster.</summary>
+    /// <summary>The number of indexes in the cluster.</summary>
     public int Count => node.View.Map is { } map ? Of(map).Indexes.Count : 0;
 
-    /// <summary>As of the shards' last ticks.</summary>
+    /// <summary>The statistics of all shards, as of their last timer ticks.</summary>
     public IndexFigures Figures => node.Shards.Select(static shard => shard?.Indexes.Figures ?? IndexFigures.None).Aggregate(
         static (sum, more) => new IndexFigures(sum.Bytes + more.Bytes, sum.Documents + more.Documents, sum.Unbuilt + more.Unbuilt, sum.GivenUp + more.GivenUp));
 

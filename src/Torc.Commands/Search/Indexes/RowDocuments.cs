@@ -7,12 +7,12 @@ using Torc.Search.Indexing;
 namespace Torc.Commands.Search.Indexes;
 
 /// <summary>
-/// Presents rows to the search engine as documents. A document is valid until the next one is created, or until its
-/// row's view ends.
+/// Presents rows to the search engine as documents. A document is valid until the next one is created, and only while
+/// the view of its row is valid.
 /// </summary>
 internal sealed class RowDocuments
 {
-    /// <summary>Longer JSON is in no index: it is parsed in one step.</summary>
+    /// <summary>Longer JSON values are not indexed, because parsing one cannot be interrupted.</summary>
     public const int JsonBytesMax = IndexPart.DocumentBytesMax;
 
     private const int KeptBytesMax = 64 << 10;
@@ -22,15 +22,18 @@ internal sealed class RowDocuments
     /// <summary>The result of the last <see cref="CopyFields"/>.</summary>
     public Document CopiedFields => Document.OfPairs(_pairs.Written);
 
-    /// <summary>The same on all copies that hold the same writes, and in the order in which the contents were written.</summary>
+    /// <summary>
+    /// Returns a version that is equal on all replicas with the same writes, and that sorts by the time when the
+    /// content was written.
+    /// </summary>
     public static DocumentVersion VersionOf(in RowView row) => new(row.ContentVersion.Stamp, row.Digest);
 
-    /// <summary>Whether a row has a value of an index's kind. It may have expired.</summary>
+    /// <summary>Returns whether a row's type and size suit the index. Expiry is not checked.</summary>
     public static bool Fits(IndexDefinition definition, in RowView row) =>
         DataTypes.Find(row.Kind)?.Document == definition.On
         && !row.LacksValue && (row.Kind == RowKind.Hash || row.ValueLength <= JsonBytesMax);
 
-    /// <summary>When the next field of a hash ends; 0: none will.</summary>
+    /// <summary>Returns the next time at which a field of the hash expires, or 0 if no field will.</summary>
     public static long NextEndMs(in RowView row, long wallMs)
     {
         long next = 0;
@@ -39,12 +42,12 @@ internal sealed class RowDocuments
         return next;
     }
 
-    /// <summary>All of a loaded row that <see cref="Fits"/>.</summary>
+    /// <summary>Returns the full document of a loaded row for which <see cref="Fits"/> is true.</summary>
     public Document Whole(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
 
     /// <summary>
-    /// Copies the named fields of a paged hash, or all if that is null, for a caller that cannot receive a document
-    /// directly.
+    /// Copies the named fields of a paged (disk-backed) hash to <see cref="CopiedFields"/>, for a caller that cannot
+    /// receive a document directly. Copies all fields if the names are null.
     /// </summary>
     public void CopyFields(scoped in RowView row, long wallMs, byte[][]? names)
     {
@@ -64,7 +67,9 @@ internal sealed class RowDocuments
         }
     }
 
-    /// <summary>What an index reads of it. Of a large hash no other field is looked at.</summary>
+    /// <summary>
+    /// Returns a document with only the fields that the index uses. The other fields of a large hash are not read.
+    /// </summary>
     public Document Indexed(IndexDefinition definition, scoped in RowView row, long wallMs)
     {
         if (row.Kind != RowKind.Hash)

@@ -7,15 +7,15 @@ namespace Torc.Commands.Search.Indexes;
 /// <summary>The build state of one partition in a shard's index.</summary>
 internal enum BuildState : byte
 {
-    /// <summary>What the part has of it is wrong, and nothing is put there.</summary>
+    /// <summary>The partition's index entries are invalid, and writes are not indexed.</summary>
     Unbuilt,
 
-    /// <summary>Changes are put there, and a walk brings the other rows.</summary>
+    /// <summary>New writes are indexed, while a scan adds the existing rows.</summary>
     Building,
     Built,
 }
 
-/// <summary>One index in one shard: the engine's part, and for which partitions that can answer.</summary>
+/// <summary>One shard's part of an index: the search engine's data, and the build state of each partition.</summary>
 public sealed class ShardIndex
 {
     private readonly Shard _shard;
@@ -36,15 +36,18 @@ public sealed class ShardIndex
 
     public IndexPart Part { get; }
 
-    /// <summary>Partitions for which it cannot answer yet.</summary>
+    /// <summary>The number of partitions that cannot be queried yet.</summary>
     public int Unbuilt { get; private set; }
 
     internal IndexEntry Entry { get; set; }
 
-    /// <summary>It did not fit the memory. It holds nothing, and answers for no partition.</summary>
+    /// <summary>Set if the index was unloaded for lack of memory. It is then empty, and cannot be queried.</summary>
     internal GivenUp? GivenUp { get; init; }
 
-    /// <summary>Rises when documents leave the part although their rows stay: a query that runs meanwhile may miss them.</summary>
+    /// <summary>
+    /// Incremented when documents leave the index although their rows remain, so that a running query can detect that
+    /// it may have missed them.
+    /// </summary>
     internal int Resets { get; set; }
 
     internal BuildState StateOf(ushort partition) => GivenUp is null ? _states[partition] : BuildState.Unbuilt;
@@ -57,14 +60,16 @@ public sealed class ShardIndex
         _states[partition] = state;
     }
 
-    /// <summary>The partition is to be built again. The part is not touched yet: a query may be in the middle of a step.</summary>
+    /// <summary>
+    /// Marks a partition for rebuilding. Its entries are removed later, because a query may be in the middle of a step.
+    /// </summary>
     internal void Reset(ushort partition)
     {
         Resets++;
         Set(partition, BuildState.Unbuilt);
     }
 
-    /// <summary>Many of its rows have gone at once, or all.</summary>
+    /// <summary>Handles the removal of many or all of a partition's rows at once, as by FLUSHDB.</summary>
     internal void OnEmptied(ushort partition)
     {
         if (!IsEmpty(partition))
@@ -76,12 +81,15 @@ public sealed class ShardIndex
         Set(partition, BuildState.Built);
     }
 
-    /// <summary>Whether a row belongs into it, if its value can be read as the definition wants.</summary>
+    /// <summary>Returns whether a row belongs in the index, provided that its value matches the schema.</summary>
     internal bool Takes(in RowView row) =>
         RowDocuments.Fits(Entry.Definition, row) && !(Entry.Definition.SkipsInitialScan && row.ContentVersion.WallMs <= Entry.CreatedMs);
 
     private bool IsEmpty(ushort partition) => _shard.Store.Counts(_keyspace, partition).Records == 0;
 }
 
-/// <summary>How things stood when a part was given up. It is tried again when there is more room, or there are fewer keys.</summary>
+/// <summary>
+/// The available memory and the key count when an index was unloaded. The index is rebuilt when there is more memory or
+/// there are fewer keys.
+/// </summary>
 internal sealed record GivenUp(long RoomBytes, long Keys);

@@ -1,8 +1,10 @@
-// A shard's parts of all indexes. docs/internals/indexes.md tells the whole.
+// One shard's parts of all search indexes. See docs/internals/indexes.md.
 //
-// Invariant: in a partition that is built, a key's entry shows its row, or the key is among the stale ones and due. LocalRows, the only door to the rows, tells each change in the step that makes it.
+// Invariant: in a built partition, each key's entry reflects its current row, or else the key is listed as stale and
+// due for reindexing. All writes go through LocalRows, which reports each change in the step that makes it.
 //
-// Stale keys are for what a step cannot index. A large row changes by edits that are too small to pay for that, and its value may not be loaded. Fields of a hash end without any write.
+// The stale keys cover changes that cannot be indexed immediately. Reindexing a large row for each small edit would
+// cost too much, and its value may not be loaded. Hash fields also expire without any write.
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
@@ -16,10 +18,14 @@ namespace Torc.Commands.Search.Indexes;
 
 public sealed class ShardIndexes : IRowObserver
 {
-    /// <summary>Stale keys that a query brings up to date before it begins. When more are due, it waits.</summary>
+    /// <summary>
+    /// The number of stale keys that a query reindexes before it begins. If more are due, the query waits.
+    /// </summary>
     private const int RefreshedAtOnceMax = 32;
 
-    /// <summary>Once paths into JSON have taken so many steps, about 10 ms, further rows wait for another turn.</summary>
+    /// <summary>
+    /// After this many JSONPath evaluation steps (about 10 ms), further rows wait until the shard has run other work.
+    /// </summary>
     internal const long PathStepsInTurnMax = 1_000_000;
 
     private readonly Shard _shard;
@@ -31,23 +37,23 @@ public sealed class ShardIndexes : IRowObserver
 
     internal ShardIndexes(Shard shard) => (_shard, _upkeep, Stale) = (shard, new IndexUpkeep(shard, this), new StaleKeys(shard.Node.Actor.Value));
 
-    /// <summary>In order of name. Look at them under the shard's lock.</summary>
+    /// <summary>The indexes, sorted by name. Use them only under the shard's lock.</summary>
     public IReadOnlyList<ShardIndex> All => _all;
 
-    /// <summary>As of the last tick. Read from anywhere.</summary>
+    /// <summary>The statistics as of the last timer tick. Any thread may read them.</summary>
     public IndexFigures Figures => Volatile.Read(ref _figures);
 
-    /// <summary>All is built, and no key is stale. For checkers.</summary>
+    /// <summary>Whether all indexes are built and no key is due for reindexing. Used by consistency checkers.</summary>
     public bool IsAtRest => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.Unbuilt == 0);
 
-    /// <summary>Where the rows are stored that indexes are about.</summary>
+    /// <summary>The storage keyspace that currently holds database 0, the only indexed database.</summary>
     internal byte Keyspace { get; private set; }
 
     internal StaleKeys Stale { get; }
 
     internal RowDocuments Documents { get; } = new();
 
-    /// <summary>Steps that paths into JSON have taken, in all indexes that there ever were.</summary>
+    /// <summary>The running total of JSONPath evaluation steps, including those of dropped indexes.</summary>
     internal long PathSteps { get; private set; }
 
     internal long BytesMax =>
@@ -62,10 +68,13 @@ public sealed class ShardIndexes : IRowObserver
         : $"OOM the index does not fit in the {_shard.Options.Search.IndexBytesMax} bytes that a node's "
             + "indexes may use (index-memory-max); raise that setting, or drop an index";
 
-    /// <summary>Some index is about the rows of a keyspace.</summary>
+    /// <summary>Returns whether any index covers the keyspace.</summary>
     public bool Observes(byte keyspace) => _all.Length > 0 && keyspace == Keyspace;
 
-    /// <summary>Some index with SKIPINITIALSCAN leaves out what the key holds with a stamp of this time.</summary>
+    /// <summary>
+    /// Returns whether an index with SKIPINITIALSCAN would skip a write of this key, because its timestamp does not
+    /// follow the index's creation.
+    /// </summary>
     public bool Ignores(in RecordKey key, long stampedMs)
     {
         foreach (ShardIndex index in key.Keyspace == Keyspace ? _all : [])
@@ -91,7 +100,7 @@ public sealed class ShardIndexes : IRowObserver
 
     internal ShardIndex? Find(ulong revision) => Array.Find(_all, index => index.Entry.Revision == revision);
 
-    /// <summary>The shard acts by another map.</summary>
+    /// <summary>Creates, updates and drops indexes to match a new cluster map.</summary>
     public void OnMap(ClusterMap map)
     {
         byte keyspace = map.Places.PlaceOf(IndexCatalog.Keyspace);
@@ -117,34 +126,42 @@ public sealed class ShardIndexes : IRowObserver
         Publish();
     }
 
-    /// <summary>A row was stored, joined with its floor; it may be a delete.</summary>
-    /// <param name="key">Of the row.</param>
-    /// <param name="row">As it is now. Of a large one only the head is looked at.</param>
-    /// <param name="hasSameContent">Only its expiry is new.</param>
+    /// <summary>
+    /// Updates the indexes after a write. The row already reflects any FLUSHDB, and may be a tombstone.
+    /// </summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="row">The new row. Only the header of a large row is read.</param>
+    /// <param name="hasSameContent">Whether only the expiry time has changed.</param>
     public void OnStored(in RecordKey key, in RowView row, bool hasSameContent)
     {
         if (Observes(key.Keyspace))
             Take(key.Key, key.Partition, row, defers: row.Large is not null, hasSameContent && !Stale.Has(key.Key));
     }
 
-    /// <summary>A floor was raised, or the partition dropped.</summary>
+    /// <summary>Called when a partition was flushed or dropped.</summary>
     public void OnEmptied(byte keyspace, ushort partition)
     {
         foreach (ShardIndex index in keyspace == Keyspace ? _all : [])
             index.OnEmptied(partition);
     }
 
-    /// <summary>A record can be read again that a build may have left out.</summary>
+    /// <summary>Rebuilds a partition, because a record that a build may have skipped is readable again.</summary>
     public void OnReadable(byte keyspace, ushort partition)
     {
         foreach (ShardIndex index in keyspace == Keyspace ? _all : [])
             index.Reset(partition);
     }
 
-    /// <summary>A record cannot be read, whose key may not be known. Its entry stays until the copy has caught up.</summary>
+    /// <summary>
+    /// Records that a partition has an unreadable record, whose key may be unknown. The key's entry stays until the
+    /// replica has caught up.
+    /// </summary>
     public void OnDamaged(ushort partition) => (_wasDamaged ??= new bool[_shard.ClusterPartitionCount])[partition] = true;
 
-    /// <summary>The copy has caught up. What damage took and nobody else had is no row any more.</summary>
+    /// <summary>
+    /// Called when the replica has caught up. A damaged partition is rebuilt, because rows that no other replica had
+    /// are now gone.
+    /// </summary>
     public void OnComplete(ushort partition)
     {
         if (_wasDamaged?[partition] != true)
@@ -153,13 +170,17 @@ public sealed class ShardIndexes : IRowObserver
         OnReadable(Keyspace, partition);
     }
 
-    /// <summary>Makes a key's entries show its row, at once, or by way of the stale keys when it <paramref name="defers"/>.</summary>
-    /// <param name="key">Of the row.</param>
-    /// <param name="partition">Of the key.</param>
-    /// <param name="row">Loaded, unless it defers or no index takes it.</param>
-    /// <param name="defers">Its value is not to be looked at now.</param>
-    /// <param name="hasSameContent">The entries show it but for its expiry.</param>
-    /// <param name="isOfBuild">Indexes that have the partition built have the row already.</param>
+    /// <summary>
+    /// Updates a key's index entries, or marks the key as stale if <paramref name="defers"/> is true.
+    /// </summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="partition">The key's partition.</param>
+    /// <param name="row">The row, which must be loaded unless indexing is deferred or no index accepts it.</param>
+    /// <param name="defers">Whether to postpone reading the value.</param>
+    /// <param name="hasSameContent">Whether the entries are already current except for the expiry time.</param>
+    /// <param name="isOfBuild">
+    /// Whether a build's scan found the row. Indexes that have already built the partition are then skipped.
+    /// </param>
     internal void Take(ReadOnlySpan<byte> key, ushort partition, in RowView row, bool defers, bool hasSameContent = false, bool isOfBuild = false)
     {
         bool isTaken = false;
@@ -185,7 +206,7 @@ public sealed class ShardIndexes : IRowObserver
             Stale.Remove(key);
     }
 
-    /// <summary>Brings some of the stale keys that are due up to date, as far as their rows are in memory.</summary>
+    /// <summary>Reindexes a limited number of due stale keys, if their rows are in memory.</summary>
     internal void RefreshSome()
     {
         if (!Stale.IsAnyDue(_shard.Now.WallMs))
@@ -198,7 +219,10 @@ public sealed class ShardIndexes : IRowObserver
         }
     }
 
-    /// <summary>The bytes that it has looked at. The key stays due while its row is on disk, or being loaded.</summary>
+    /// <summary>
+    /// Reindexes a stale key, and returns the number of bytes examined. The key stays due while its row is on disk or
+    /// being loaded.
+    /// </summary>
     internal int Refresh(StaleKey stale, ColdRead? finished, out ColdRead? cold)
     {
         var key = new RecordKey(Keyspace, stale.Partition, stale.Key);
@@ -218,10 +242,15 @@ public sealed class ShardIndexes : IRowObserver
         return row.Kind == RowKind.Hash && row.Large is not null ? 0 : row.Length;
     }
 
-    /// <summary>Gives up the largest parts until the others fit. To refuse writes instead would leave this copy behind the others.</summary>
+    /// <summary>
+    /// Unloads the largest indexes until the others fit in memory. Refusing writes instead would make this replica fall
+    /// behind.
+    /// </summary>
     internal void KeepWithinMemory()
     {
-        while (_all.Sum(static index => index.Part.Bytes) > BytesMax && _all.Where(static index => index.GivenUp is null).MaxBy(static index => index.Part.Bytes) is { } largest)
+        while (_all.Sum(static index => index.Part.Bytes) > BytesMax
+            && _all.Where(static index => index.GivenUp is null)
+            .MaxBy(static index => index.Part.Bytes) is { } largest)
         {
             largest.Resets++;
             long roomBytes = Math.Min(BytesMax, largest.Part.Bytes);
@@ -232,7 +261,10 @@ public sealed class ShardIndexes : IRowObserver
         }
     }
 
-    /// <summary>Returns the disk read to wait for, if any. After a fault the key is still due.</summary>
+    /// <summary>
+    /// Reindexes a paged (disk-backed) row, and returns the disk read to wait for, if any. After a page fault, the key
+    /// is still due.
+    /// </summary>
     private ColdRead? RefreshPaged(StaleKey stale, in RecordKey key, in RowView row)
     {
         stale.Pages ??= new PagedReader(_shard);

@@ -3,13 +3,13 @@ using Torc.Node.Clients.ScatterGather;
 
 namespace Torc.Commands.Search.Indexes;
 
-/// <param name="Key">Its name.</param>
-/// <param name="Partition">Of the key.</param>
-/// <param name="FromMs">By the wall clock; 0: already.</param>
-/// <param name="Number">Tells apart those of one time.</param>
+/// <param name="Key">The key to reindex.</param>
+/// <param name="Partition">The key's partition.</param>
+/// <param name="FromMs">The wall-clock time at which the key becomes stale, or 0 if it already is.</param>
+/// <param name="Number">A sequence number that orders keys with the same time.</param>
 internal sealed record StaleKey(byte[] Key, ushort Partition, long FromMs, long Number)
 {
-    /// <summary>Null until the key's row turns out to be paged.</summary>
+    /// <summary>The reader for a paged (disk-backed) row. It is null until the row turns out to be paged.</summary>
     public PagedReader? Pages { get; set; }
 
     /// <summary>Why the key could not be indexed. It stays due, so indexing is tried again.</summary>
@@ -23,7 +23,8 @@ internal sealed record StaleKey(byte[] Key, ushort Partition, long FromMs, long 
 internal sealed class StaleKeys(ulong seed)
 {
     private readonly Dictionary<byte[], StaleKey> _byKey = new(new NameComparer(seed));
-    private readonly SortedSet<StaleKey> _byTime = new(Comparer<StaleKey>.Create(static (one, other) => (one.FromMs, one.Number).CompareTo((other.FromMs, other.Number))));
+    private readonly SortedSet<StaleKey> _byTime = new(Comparer<StaleKey>.Create(
+        static (one, other) => (one.FromMs, one.Number).CompareTo((other.FromMs, other.Number))));
     private long _added;
 
     public bool IsEmpty => _byKey.Count == 0;

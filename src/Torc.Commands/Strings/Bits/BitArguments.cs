@@ -6,14 +6,17 @@ namespace Torc.Commands.Strings.Bits;
 /// <summary>Parses bit offsets, and computes the string length that an offset requires.</summary>
 internal static class BitArguments
 {
-    /// <summary>No string of Redis is longer, so no place of a bit is behind that.</summary>
+    /// <summary>Redis's maximum string length, which bounds every bit offset.</summary>
     private const long BytesMax = 512L << 20;
 
     private const int ByteBits = 8;
 
     public static ReadOnlySpan<byte> OffsetError => "ERR bit offset is not an integer or out of range"u8;
 
-    /// <summary>A place; with <paramref name="width"/> also <c>#n</c>, the place of the n-th number of so many bits.</summary>
+    /// <summary>
+    /// Parses a bit offset. If <paramref name="width"/> is positive, <c>#n</c> is also accepted, and means n times the
+    /// width.
+    /// </summary>
     public static bool TryOffset(ReadOnlySpan<byte> text, int width, out long offset)
     {
         bool counts = width > 0 && text.Length > 0 && text[0] == '#';
@@ -23,7 +26,9 @@ internal static class BitArguments
         return isValid && offset < BytesMax * ByteBits;
     }
 
-    /// <summary>Whether a string may be so long that it has a bit; else the error is written.</summary>
+    /// <summary>
+    /// Checks that the string may grow to include the given bit. Otherwise, writes an error and returns false.
+    /// </summary>
     public static bool HasRoom(ref WriteContext context, long lastBit)
     {
         if (lastBit / ByteBits < context.StringBytesMax)

@@ -73,7 +73,8 @@ internal static class BitCombinationCommand
 
     private sealed class Plan : CollectionsPlan
     {
-        protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.AddRange(Enumerable.Range(SourcesAt, arguments.Count - SourcesAt));
+        protected override void AddSources(CommandBuffer arguments, List<int> sources) =>
+            sources.AddRange(Enumerable.Range(SourcesAt, arguments.Count - SourcesAt));
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {

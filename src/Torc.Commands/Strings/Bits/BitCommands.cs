@@ -119,7 +119,8 @@ internal static class BitCommands
         if (!context.IsLive)
             found = isSet ? -1 : 0;
         else if (TryRange(context.Arguments, 3, value.Length, out long first, out long last))
-            found = BitSpan.Find(value, isSet, first, last) is var place and >= 0 ? place : isSet || hasEnd ? -1 : last + 1; // without an end zeros follow
+            // Without an explicit end, the string counts as padded with zeros.
+            found = BitSpan.Find(value, isSet, first, last) is var place and >= 0 ? place : isSet || hasEnd ? -1 : last + 1;
         context.Reply.Integer(found);
     }
 
@@ -132,12 +133,16 @@ internal static class BitCommands
         return false;
     }
 
-    /// <summary>The first and the last bit of a range whose start, end and unit may stand from a place on; false when it is empty.</summary>
+    /// <summary>
+    /// Converts the optional start, end and unit arguments to an inclusive range of bits. Returns false if the range is
+    /// empty.
+    /// </summary>
     private static bool TryRange(CommandBuffer arguments, int at, int bytes, out long first, out long last)
     {
         bool inBits = arguments.Count > at + 2 && arguments[at + 2].Is("BIT"u8);
         long length = inBits ? (long)bytes * ByteBits : bytes;
-        long start = arguments.Count > at ? ArgumentText.Integer(arguments[at]) : 0, end = arguments.Count > at + 1 ? ArgumentText.Integer(arguments[at + 1]) : length - 1;
+        long start = arguments.Count > at ? ArgumentText.Integer(arguments[at]) : 0,
+            end = arguments.Count > at + 1 ? ArgumentText.Integer(arguments[at + 1]) : length - 1;
         start = Math.Max(start < 0 ? length + start : start, 0);
         end = Math.Min(Math.Max(end < 0 ? length + end : end, 0), length - 1);
         bool isEmpty = start > end;

@@ -10,10 +10,10 @@ internal static class BitSpan
 {
     private const int ByteBits = 8;
 
-    /// <summary>Blocks of long strings end at multiples of it.</summary>
+    /// <summary>Large strings are stored in blocks whose boundaries are multiples of this many bits.</summary>
     private const long BlockBits = 4096 * ByteBits;
 
-    /// <summary>Up to 64 bits as a number.</summary>
+    /// <summary>Reads up to 64 bits as an unsigned number.</summary>
     public static ulong Read(ReadOnlySpan<byte> value, long offset, int count)
     {
         ulong number = 0;
@@ -27,7 +27,7 @@ internal static class BitSpan
         return number;
     }
 
-    /// <summary>The same of a string that may be long.</summary>
+    /// <summary>Reads up to 64 bits from a string that may be stored in blocks.</summary>
     public static ulong Read(in StringParts value, long offset, int count)
     {
         Span<byte> bytes = stackalloc byte[(int)((offset + count - 1) / ByteBits - offset / ByteBits) + 1];
@@ -35,7 +35,7 @@ internal static class BitSpan
         return Read(bytes, offset % ByteBits, count);
     }
 
-    /// <summary>Overwrites up to 64 bits, which have to be there, with the lowest ones of a number.</summary>
+    /// <summary>Overwrites up to 64 bits with the low bits of a number. The range must lie within the string.</summary>
     public static void Write(Span<byte> value, long offset, int count, ulong number)
     {
         for (long at = offset, end = offset + count; at < end;)
@@ -47,7 +47,7 @@ internal static class BitSpan
         }
     }
 
-    /// <summary>How many bits of a string are 1, from the first to the last one. A long one is looked at block by block.</summary>
+    /// <summary>Counts the 1 bits in an inclusive range, one block at a time.</summary>
     public static long Count(in StringParts value, long first, long last)
     {
         long count = 0;
@@ -59,7 +59,10 @@ internal static class BitSpan
         return count;
     }
 
-    /// <summary>The same for the place of the first bit that is 1, or 0; -1 when there is none.</summary>
+    /// <summary>
+    /// Returns the position of the first 1 bit or 0 bit in an inclusive range, or -1 if there is none. It searches one
+    /// block at a time.
+    /// </summary>
     public static long Find(in StringParts value, bool isSet, long first, long last)
     {
         for (long at = first, end; at <= last; at = end + 1)
@@ -72,7 +75,9 @@ internal static class BitSpan
         return -1;
     }
 
-    /// <summary>The bytes from a bit on, to the end of its block at the most.</summary>
+    /// <summary>
+    /// Returns the bytes from a given bit to the end of the range or of its block, whichever comes first.
+    /// </summary>
     private static ReadOnlySpan<byte> BytesOf(in StringParts value, long at, long last, out long start, out long end)
     {
         start = at / ByteBits * ByteBits;
@@ -80,7 +85,7 @@ internal static class BitSpan
         return value.Slice((int)(start / ByteBits), (int)(end / ByteBits - start / ByteBits) + 1);
     }
 
-    /// <summary>How many bits are 1, from the first to the last one.</summary>
+    /// <summary>Counts the 1 bits in an inclusive range.</summary>
     public static long Count(ReadOnlySpan<byte> value, long first, long last)
     {
         ReadOnlySpan<byte> bytes = value[(int)(first / ByteBits)..((int)(last / ByteBits) + 1)];
@@ -94,7 +99,9 @@ internal static class BitSpan
         return count;
     }
 
-    /// <summary>The place of the first bit that is 1, or 0, from the first to the last one; -1 when there is none.</summary>
+    /// <summary>
+    /// Returns the position of the first 1 bit or 0 bit in an inclusive range, or -1 if there is none.
+    /// </summary>
     public static long Find(ReadOnlySpan<byte> value, bool isSet, long first, long last)
     {
         int end = (int)(last / ByteBits) + 1;
@@ -114,7 +121,10 @@ internal static class BitSpan
         return -1;
     }
 
-    /// <summary>The part of one byte that holds the next bits: which byte, how many bits, and how many of the byte are behind them.</summary>
+    /// <summary>
+    /// Locates the next bits of a range that share one byte: the byte's index, the number of bits, and their distance
+    /// from its low end.
+    /// </summary>
     private static (int Index, int Taken, int Shift) Piece(long at, long end)
     {
         int before = (int)(at % ByteBits);

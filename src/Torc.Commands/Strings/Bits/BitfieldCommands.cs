@@ -12,7 +12,11 @@ internal static class BitfieldCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         BitCommands.ChangesPart(BitCommands.Family.Change(
-            "bitfield", -2, "3.2.0", $"key [{Get} | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> [{Get} | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> ...]]",
+            "bitfield", -2, "3.2.0",
+            $"key [{Get} | [OVERFLOW <WRAP | SAT | FAIL>] "
+            + "<SET encoding offset value | INCRBY encoding offset increment> "
+            + $"[{Get} | [OVERFLOW <WRAP | SAT | FAIL>] "
+            + "<SET encoding offset value | INCRBY encoding offset increment> ...]]",
             OnWrite, "RW access update variable_flags",
                 "Reads, writes and increments integers of a chosen bit width inside a string.",
                 isFast: false, check: Check)) with
@@ -31,7 +35,7 @@ internal static class BitfieldCommands
         var steps = new BitfieldSteps(request.Arguments);
         while (steps.MoveNext())
         {
-            // what is wrong is known at the end
+            // Parse every step, because Error is set only when the iteration stops.
         }
         if (!steps.Error.IsEmpty)
             reply.Error(steps.Error);
@@ -87,7 +91,7 @@ internal static class BitfieldCommands
         int count = CountSteps(context.Arguments, out long first, out long last, out long lastChanged);
         if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, lastChanged))
             return;
-        // Only what is there then is looked at: a GET may be far behind the end.
+        // Copy only bytes within the string's new length, because a GET may be far beyond its end.
         int start = (int)(first / ByteBits), length = Math.Max(old.Length, (int)(lastChanged / ByteBits) + 1);
         int end = (int)Math.Min(last / ByteBits + 1, length);
         if (end - start > context.ValueBytesMax)

@@ -11,7 +11,7 @@ internal enum BitfieldAction
     Increment,
 }
 
-/// <summary>What becomes of a number that does not fit.</summary>
+/// <summary>How BITFIELD handles a result that does not fit in its field.</summary>
 internal enum BitfieldOverflow
 {
     Wrap,
@@ -19,22 +19,22 @@ internal enum BitfieldOverflow
     Fail,
 }
 
-/// <param name="Action">What to do.</param>
-/// <param name="Offset">The place of the first bit.</param>
-/// <param name="Width">In bits.</param>
-/// <param name="IsSigned">As two's complement.</param>
-/// <param name="Operand">The new value, or what to add.</param>
-/// <param name="Overflow">What to do with too large a result.</param>
+/// <param name="Action">The subcommand: GET, SET or INCRBY.</param>
+/// <param name="Offset">The offset of the field's first bit.</param>
+/// <param name="Width">The field's width in bits.</param>
+/// <param name="IsSigned">Whether the field is a two's complement integer.</param>
+/// <param name="Operand">The new value for SET, or the increment for INCRBY.</param>
+/// <param name="Overflow">The overflow behavior.</param>
 internal readonly record struct BitfieldStep(BitfieldAction Action, long Offset, int Width, bool IsSigned, long Operand, BitfieldOverflow Overflow)
 {
-    /// <summary>A number out of its bits.</summary>
+    /// <summary>Converts the field's raw bits to a number, extending the sign if it is signed.</summary>
     public long Decode(ulong bits) => IsSigned ? (long)(bits << (64 - Width)) >> (64 - Width) : (long)bits;
 
-    /// <summary>The number that is to take the place of another one; false when it does not fit and is not to be changed.</summary>
+    /// <summary>Computes the field's new value. Returns false if it overflows under OVERFLOW FAIL.</summary>
     public bool TryNext(long old, out long next)
     {
         Int128 most = (Int128.One << (IsSigned ? Width - 1 : Width)) - 1, least = IsSigned ? -most - 1 : 0;
-        // A negative value for a number without a sign counts as the large one that has its bits.
+        // For an unsigned field, a negative value is reinterpreted as a large unsigned number.
         Int128 wanted = Action == BitfieldAction.Increment ? (Int128)old + Operand : IsSigned ? Operand : (Int128)(ulong)Operand;
         bool fits = wanted >= least && wanted <= most;
         next = fits || Overflow != BitfieldOverflow.Saturate
@@ -44,7 +44,7 @@ internal readonly record struct BitfieldStep(BitfieldAction Action, long Offset,
     }
 }
 
-/// <summary>Goes through the arguments of BITFIELD from step to step.</summary>
+/// <summary>Enumerates the subcommands in the arguments of BITFIELD.</summary>
 internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
 {
     private int _next = from + 2;
@@ -52,7 +52,7 @@ internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
 
     public BitfieldStep Current { get; private set; }
 
-    /// <summary>What is wrong with the arguments, once there is no next step; empty for nothing.</summary>
+    /// <summary>The parse error that ended the enumeration, or an empty span.</summary>
     public ReadOnlySpan<byte> Error { get; private set; }
 
     public readonly BitfieldSteps GetEnumerator() => this;

@@ -5,7 +5,8 @@ using Torc.Commands.TimeSeries.Samples;
 namespace Torc.Commands.TimeSeries.Dumps;
 
 /// <summary>
-/// A compressed chunk of RedisTimeSeries, which is a variant of Gorilla (Pelkonen et al. 2015):
+/// A compressed chunk of RedisTimeSeries, which is a variant of Gorilla (Pelkonen et al. 2015). A step is the time
+/// between two samples:
 /// <code>
 ///  chunk   size of the data | sample count | bits used | first value | first time | the encoder's state | data
 ///  state   last time | last step | last value | leading zeros | trailing zeros

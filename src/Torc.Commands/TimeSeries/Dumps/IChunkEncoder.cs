@@ -5,11 +5,11 @@ namespace Torc.Commands.TimeSeries.Dumps;
 /// <summary>Collects samples in one of RedisTimeSeries's chunk formats.</summary>
 internal interface IChunkEncoder
 {
-    /// <summary>The next sample might not fit.</summary>
+    /// <summary>Whether the chunk might have no room for another sample.</summary>
     bool IsFull { get; }
 
     void Append(Sample sample);
 
-    /// <summary>Writes the chunk's module items, and starts an empty chunk.</summary>
+    /// <summary>Writes the chunk as RDB module data, and starts an empty chunk.</summary>
     void Flush(ByteWriter to);
 }

@@ -48,7 +48,7 @@ internal sealed class OpenBucket
         dump.SkipItems((version < SeriesEncoding.WithNaN ? 1 : 2) + totals);
     }
 
-    /// <summary>Writes the start of the bucket and its totals, as versions 7 and 8 have them.</summary>
+    /// <summary>Writes the start of the bucket and its totals, in the format of encoding versions 7 and 8.</summary>
     public void Write(ByteWriter to)
     {
         to.WriteNumberItems(_count == 0 ? NotStarted : _start);

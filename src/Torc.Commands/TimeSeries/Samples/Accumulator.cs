@@ -6,7 +6,8 @@ internal struct Accumulator(Aggregator kind)
     private Sample _earliest, _latest;
     private long _count;
     private double _sum, _min, _max;
-    private double _mean, _squares; // Welford's: a sum of squares loses all digits on values far from 0
+    // For Welford's algorithm, because a plain sum of squares loses all precision for values far from 0.
+    private double _mean, _squares;
 
     public readonly bool IsEmpty => _count == 0;
 
@@ -20,7 +21,7 @@ internal struct Accumulator(Aggregator kind)
         (_earliest, _latest) = isEarliest ? (sample, _latest) : (_earliest, sample);
         (_min, _max) = (Math.Min(_min, value), Math.Max(_max, value));
         if (kind == Aggregator.Avg)
-            _mean += (value / _count) - (_mean / _count); // for a sum beyond all numbers
+            _mean += (value / _count) - (_mean / _count); // a running mean, in case the sum overflows
         if (kind is < Aggregator.StdP or > Aggregator.VarS)
             return;
         double deviation = value - _mean;
@@ -28,10 +29,13 @@ internal struct Accumulator(Aggregator kind)
         _squares += deviation * (value - _mean);
     }
 
-    /// <param name="earlier">The sample in front of the bucket, if there is one.</param>
-    /// <param name="later">The one behind it.</param>
-    /// <param name="from">Where the time that is averaged begins, as far as there are samples.</param>
-    /// <param name="to">Where it ends.</param>
+    /// <param name="earlier">The last sample before the bucket, if any.</param>
+    /// <param name="later">The first sample after the bucket, if any.</param>
+    /// <param name="from">
+    /// The start of the interval for a time-weighted average. Without an earlier sample, it starts at the bucket's
+    /// first sample.
+    /// </param>
+    /// <param name="to">The end of that interval. Without a later sample, it ends at the bucket's last sample.</param>
     public readonly double Result(Sample? earlier = null, Sample? later = null, long from = 0, long to = 0) => kind switch
     {
         Aggregator.Sum => _sum,

@@ -18,11 +18,14 @@ internal enum Aggregator : byte
     VarP,
     VarS,
 
-    /// <summary>The mean over time of straight lines between the samples.</summary>
+    /// <summary>The time-weighted average, with linear interpolation between samples.</summary>
     Twa,
 }
 
-/// <summary>One value for each bucket of time. One bucket begins at <paramref name="Alignment"/>, so the first may begin before 0.</summary>
+/// <summary>
+/// Aggregates samples into time buckets of a fixed length. A bucket boundary falls on <paramref name="Alignment"/>, so
+/// the first bucket may begin before time 0.
+/// </summary>
 internal readonly record struct Aggregation(Aggregator Kind, long BucketMs, long Alignment)
 {
     private static readonly string[] Names = ["avg", "sum", "min", "max", "range", "count", "first", "last", "std.p", "std.s", "var.p", "var.s", "twa"];
@@ -39,13 +42,13 @@ internal readonly record struct Aggregation(Aggregator Kind, long BucketMs, long
         return null;
     }
 
-    /// <summary>Where the bucket of a time begins.</summary>
+    /// <summary>Returns the start of the bucket that contains a time.</summary>
     public long StartOf(long time)
     {
         long rest = (time - Alignment) % BucketMs;
         return time - (rest < 0 ? rest + BucketMs : rest);
     }
 
-    /// <summary>The last time in the bucket that begins somewhere.</summary>
+    /// <summary>Returns the last timestamp in the bucket with the given start.</summary>
     public long LastOf(long start) => start > long.MaxValue - (BucketMs - 1) ? long.MaxValue : start + (BucketMs - 1);
 }

@@ -1,16 +1,19 @@
 namespace Torc.Commands.TimeSeries.Samples;
 
-/// <summary>The buffers of a <see cref="SeriesRow"/>, which the next row reuses.</summary>
+/// <summary>
+/// Pooled buffers for the sample blocks that a <see cref="SeriesRow"/> has decoded. A block's rank is its index in the
+/// series.
+/// </summary>
 internal sealed class DecodedBlocks
 {
     private const int KeptSamplesMax = 4 * SampleBlock.SamplesMax, KeptRanksMax = 64;
 
     private List<Sample> _first = [];
 
-    /// <summary>By rank.</summary>
+    /// <summary>The samples of the modified blocks, by rank.</summary>
     public SortedList<int, List<Sample>> Changed { get; private set; } = [];
 
-    /// <summary>The block that was read last.</summary>
+    /// <summary>The samples of the most recently read block.</summary>
     public List<Sample> Read { get; } = [];
 
     public int ReadRank { get; set; } = -1;

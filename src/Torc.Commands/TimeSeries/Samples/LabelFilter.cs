@@ -1,13 +1,18 @@
 namespace Torc.Commands.TimeSeries.Samples;
 
-/// <summary>One condition on labels: <c>name=value</c>, <c>name=(one,other)</c>, or <c>name=</c> for a series without it; each also with <c>!=</c>.</summary>
-/// <param name="Values">An empty one stands for a label that is not there.</param>
+/// <summary>
+/// A condition on a series' labels: <c>name=value</c>, <c>name=(one,other)</c>, or <c>name=</c> for a missing label.
+/// Each form can be negated with <c>!=</c>.
+/// </summary>
+/// <param name="Values">The values to match. An empty value matches a missing label.</param>
 internal sealed record LabelFilter(byte[] Name, bool IsNegated, List<byte[]> Values)
 {
-    /// <summary>Only series that have the label pass it.</summary>
+    /// <summary>
+    /// Whether the filter requires the label to have specific values. A query needs at least one such filter.
+    /// </summary>
     public bool IsMatcher => !IsNegated && Values.TrueForAll(static value => value.Length > 0);
 
-    /// <summary>Null: the text is none.</summary>
+    /// <summary>Returns null if the text is not a valid filter.</summary>
     public static LabelFilter? Parse(ReadOnlySpan<byte> text)
     {
         int sign = text.IndexOf((byte)'=');

@@ -15,7 +15,7 @@ internal ref struct Labels(ReadOnlySpan<byte> packed)
 
     public readonly bool IsOver => _rest.Complete;
 
-    /// <summary>Empty: it has no such label.</summary>
+    /// <summary>Returns a label's value, or an empty span if the label is missing.</summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> packed, scoped ReadOnlySpan<byte> name)
     {
         for (var labels = new Labels(packed); labels.MoveNext();)

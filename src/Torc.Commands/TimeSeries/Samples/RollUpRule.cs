@@ -5,19 +5,24 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// <summary>
 /// A pending roll-up update, which replaces the samples in a time range with one sample at its start, or with none.
 /// </summary>
-/// <param name="Number">Above that of each entry before. It is counted from the clock, in µs, so that a series that was restored does not count again what it had counted.</param>
+/// <param name="Number">
+/// An increasing sequence number. It is based on the clock, in microseconds, so that a series restored from a backup
+/// does not reuse numbers.
+/// </param>
 internal readonly record struct RollUpEntry(long Number, long From, long To, double? Value);
 
 /// <summary>
-/// A series' rule for one roll-up, and what it owes to that. Numbers are varints.
+/// A rule that aggregates a source series into a roll-up series, with the updates that have not been delivered to the
+/// roll-up yet. Numbers are varints.
 /// <code>
-///  key | aggregator u8 | bucket ms | alignment | last number | since, if the aggregator has its top bit set | count |
-///  for each entry: number | from | to less from | has value u8 | value f64, if it has
+///  rule    target key | aggregator u8 | bucket ms | alignment | last sequence number
+///          | Since, only if the aggregator's top bit is set | entry count | entries
+///  entry   sequence number | from | to - from | has value u8 | value f64, only if present
 /// </code>
 /// </summary>
 internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long lastNumber)
 {
-    /// <summary>Beyond so many entries the series takes no change.</summary>
+    /// <summary>With this many pending updates, the source series rejects writes.</summary>
     public const int OwedMax = 10_000;
 
     private const byte HasSince = 0x80;
@@ -34,10 +39,10 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     /// </summary>
     public long Since { get; set; }
 
-    /// <summary>In order of number.</summary>
+    /// <summary>The updates that have not been delivered to the roll-up yet, ordered by sequence number.</summary>
     public List<RollUpEntry> Owed { get; } = [];
 
-    /// <summary>Null: the bytes are no rule.</summary>
+    /// <summary>Decodes a rule. Returns null if the bytes are malformed.</summary>
     public static RollUpRule? Read(ref ByteReader from)
     {
         byte[] key = Varint.ReadBytes(ref from).ToArray();
@@ -47,7 +52,8 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         for (long left = Number(ref from); left > 0 && !from.Failed; left--)
         {
             (long number, long first) = (Number(ref from), Number(ref from));
-            rule.Owed.Add(new RollUpEntry(number, first, first + Number(ref from), from.ReadByte() == 0 ? null : BitConverter.UInt64BitsToDouble(from.ReadUInt64())));
+            rule.Owed.Add(new RollUpEntry(number, first, first + Number(ref from),
+                from.ReadByte() == 0 ? null : BitConverter.UInt64BitsToDouble(from.ReadUInt64())));
         }
         bool isRule = Enum.IsDefined(rule.Aggregation.Kind) && rule.Aggregation.BucketMs > 0
             && rule._lastNumber < long.MaxValue / 2 && rule.Since >= 0;
@@ -71,10 +77,15 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         }
     }
 
-    /// <summary>Samples before this time do not count for the bucket that begins at <paramref name="start"/>.</summary>
+    /// <summary>
+    /// Returns the time before which samples are excluded from the bucket that begins at <paramref name="start"/>.
+    /// </summary>
     public long FloorOf(long start) => aggregation.LastOf(start) >= Since - 1 ? Since : 0;
 
-    /// <summary>Notes a late write or a deletion in a time range. Returns whether that changed the rule.</summary>
+    /// <summary>
+    /// Handles a late write or a deletion. If it affects the bucket that was open when the rule was created, all of
+    /// that bucket's samples count from now on. Returns whether the rule changed.
+    /// </summary>
     public bool CountWhole(long from, long to)
     {
         long start = aggregation.StartOf(Since - 1);
@@ -89,13 +100,13 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     {
         long last = aggregation.LastOf(start);
         if (row.FindNumber(Math.Max(start, FloorOf(start)), last) is null)
-            return null; // the query would search the rest of the series for a number
+            return null; // avoids scanning the rest of the series for a value other than NaN
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
         return query.Run(row, FloorOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;
     }
 
-    /// <param name="from">Where a bucket begins.</param>
-    /// <param name="to">Where the same or a later one does.</param>
+    /// <param name="from">The start of the first affected bucket.</param>
+    /// <param name="to">The start of the last affected bucket, which may be the same one.</param>
     public void Owe(long from, long to, double? value, Instant now)
     {
         _lastNumber = Math.Max(_lastNumber + 1, now.WallMs * Instant.MicrosPerMs);

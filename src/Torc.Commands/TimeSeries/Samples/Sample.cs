@@ -1,9 +1,9 @@
 namespace Torc.Commands.TimeSeries.Samples;
 
-/// <param name="Time">Not negative; Unix milliseconds by custom.</param>
+/// <param name="Time">A nonnegative timestamp, by convention in Unix milliseconds.</param>
 internal readonly record struct Sample(long Time, double Value)
 {
-    /// <summary>The place of the first of some samples, in order of time, that is not before a time.</summary>
+    /// <summary>Returns the index of the first sample at or after a time, in a list that is sorted by time.</summary>
     public static int PlaceOf(List<Sample> samples, long time)
     {
         int low = 0, high = samples.Count;

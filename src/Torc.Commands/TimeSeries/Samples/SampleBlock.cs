@@ -3,22 +3,24 @@ using System.Numerics;
 namespace Torc.Commands.TimeSeries.Samples;
 
 /// <summary>
-/// Some samples of a series in order of time, packed. Numbers are varints; a signed one is folded (0, -1, 1, … as 0, 1, 2, …).
+/// A compressed run of a series' samples, in time order. Numbers are varints, and signed numbers are zigzag-encoded.
 /// <code>
-///  block            count | first time | last time less the first | decimals u8: 0 to 9, or 255 | the samples
-///  with decimals    twice the folded change of value × 10^decimals, plus 1 if a step follows | step
-///  with 255         u8: 128 if a step follows, plus 9 × zero bytes at the low end, plus other bytes | those bytes of the value XOR the one before | step
-///  step             ms since the sample before. Without it the step is the one before, at first 0
+///  block            count | first time | last time - first time | decimals u8: 0 to 9, or 255 for XOR | samples
+///  decimal sample   2 × zigzag(delta of value × 10^decimals), plus 1 if a step follows | step
+///  XOR sample       u8: 9 × trailing zero bytes + significant bytes, plus 128 if a step follows
+///                   | the significant bytes of (value XOR previous value) | step
+///  step             ms since the previous sample. If omitted, it repeats the previous step, which starts at 0
 /// </code>
-/// Devices report decimal numbers. Their bits look random, so the XOR of Gorilla (Pelkonen et al. 2015) saves little on them; as whole numbers they change by a few units.
-/// A block has decimals only if all its values come back bit for bit.
+/// Devices usually report decimal numbers, whose floating-point bits look random, so Gorilla's XOR encoding (Pelkonen
+/// et al. 2015) saves little on them. Scaled to integers, they have small deltas. A block uses the decimal encoding
+/// only if all its values round-trip bit for bit.
 /// </summary>
 internal readonly ref struct SampleBlock
 {
-    /// <summary>Appends fill a block to this.</summary>
+    /// <summary>Appends fill a block up to this many samples.</summary>
     public const int SamplesUsual = 128;
 
-    /// <summary>Late samples fill it to this.</summary>
+    /// <summary>Out-of-order samples may grow a block up to this size before it is split.</summary>
     public const int SamplesMax = 192;
 
     private const byte InBits = 255, HasStep = 128;
@@ -44,7 +46,7 @@ internal readonly ref struct SampleBlock
 
     private static ReadOnlySpan<double> Powers => [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
 
-    /// <param name="samples">At least one, in order of time.</param>
+    /// <param name="samples">At least one sample, sorted by time.</param>
     public static void Write(ReadOnlySpan<Sample> samples, ByteWriter to)
     {
         byte decimals = DecimalsOf(samples);
@@ -67,7 +69,7 @@ internal readonly ref struct SampleBlock
         }
     }
 
-    /// <summary>Appends its samples. False: the bytes are no block.</summary>
+    /// <summary>Decodes the samples and appends them to a list. Returns false if the block is malformed.</summary>
     public bool TryRead(List<Sample> to)
     {
         var from = new ByteReader(_rest);
@@ -97,7 +99,9 @@ internal readonly ref struct SampleBlock
         for (int place = 0; place < samples.Length && decimals < Powers.Length;)
         {
             double value = samples[place].Value;
-            bool comesBack = Math.Abs(value * Powers[decimals]) < WholeMax && BitConverter.DoubleToInt64Bits(WholeOf(value, decimals) / Powers[decimals]) == BitConverter.DoubleToInt64Bits(value);
+            bool comesBack = Math.Abs(value * Powers[decimals]) < WholeMax
+                && BitConverter.DoubleToInt64Bits(WholeOf(value, decimals) / Powers[decimals])
+                == BitConverter.DoubleToInt64Bits(value);
             (place, decimals) = comesBack ? (place + 1, decimals) : (0, decimals + 1);
         }
         return decimals < Powers.Length ? (byte)decimals : InBits;
@@ -105,7 +109,8 @@ internal readonly ref struct SampleBlock
 
     private static void WriteBits(ulong differing, bool hasStep, ByteWriter to)
     {
-        int zeros = differing == 0 ? 0 : BitOperations.TrailingZeroCount(differing) / 8, length = sizeof(ulong) - zeros - (BitOperations.LeadingZeroCount(differing) / 8);
+        int zeros = differing == 0 ? 0 : BitOperations.TrailingZeroCount(differing) / 8,
+            length = sizeof(ulong) - zeros - (BitOperations.LeadingZeroCount(differing) / 8);
         to.WriteByte((byte)((hasStep ? HasStep : 0) + (zeros * Lengths) + length));
         for (int place = zeros; place < zeros + length; place++)
             to.WriteByte((byte)(differing >> (8 * place)));

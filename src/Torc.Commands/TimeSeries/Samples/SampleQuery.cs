@@ -8,15 +8,18 @@ internal enum BucketTime
     End,
 }
 
-/// <summary>What is asked of one series: a range of time with both ends, filters, then aggregates, then a count.</summary>
+/// <summary>
+/// A query on one series. It selects an inclusive time range, and then applies the filters, the aggregation and the
+/// count limit, in that order.
+/// </summary>
 internal sealed record SampleQuery(long From, long To)
 {
-    /// <summary>Of one reply.</summary>
+    /// <summary>The maximum number of samples in one reply.</summary>
     public const int SamplesMax = 2_000_000;
 
     public bool IsBackwards { get; init; }
 
-    /// <summary>In order; null: any.</summary>
+    /// <summary>The sorted timestamps of FILTER_BY_TS, or null to accept any time.</summary>
     public long[]? Times { get; init; }
 
     public (double Min, double Max)? Values { get; init; }
@@ -27,12 +30,17 @@ internal sealed record SampleQuery(long From, long To)
 
     public BucketTime BucketTime { get; init; }
 
-    /// <summary>Buckets without samples are told too, where the series has samples on both sides.</summary>
+    /// <summary>
+    /// EMPTY: buckets without samples are reported too, if the series has samples both before and after them.
+    /// </summary>
     public bool TellsEmpty { get; init; }
 
-    /// <summary>More than <see cref="SamplesMax"/>: there are too many.</summary>
+    /// <summary>
+    /// Returns the matching samples. A result longer than <see cref="SamplesMax"/> is truncated, and the caller must
+    /// report an error.
+    /// </summary>
     /// <param name="row">The series.</param>
-    /// <param name="floor">Earlier samples do not count.</param>
+    /// <param name="floor">Samples before this time are ignored.</param>
     public List<Sample> Run(scoped in SeriesRow row, long floor)
     {
         List<Sample> found = [];
@@ -86,7 +94,12 @@ internal sealed record SampleQuery(long From, long To)
             for (; next is { } sample && sample.Time >= start && sample.Time <= last; (passed, next) = (sample, Next(ref cursor)))
                 values.Add(sample);
             (earlier, later) = IsBackwards ? (next ?? beyond, outside) : (outside, next ?? beyond);
-            long told = BucketTime switch { BucketTime.Start => start, BucketTime.End => end, _ => Math.Min(start, long.MaxValue - (buckets.BucketMs / 2)) + (buckets.BucketMs / 2) };
+            long told = BucketTime switch
+            {
+                BucketTime.Start => start,
+                BucketTime.End => end,
+                _ => Math.Min(start, long.MaxValue - (buckets.BucketMs / 2)) + (buckets.BucketMs / 2)
+            };
             found.Add(new Sample(Math.Max(told, 0), values.Result(earlier, later, Math.Max(start, range.From), Math.Min(end, range.To))));
             if (exit >= start && exit <= last)
                 return;

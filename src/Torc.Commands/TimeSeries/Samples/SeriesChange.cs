@@ -1,7 +1,12 @@
-// What a command does to the samples of one series: duplicates, retention, and what its roll-ups are owed.
+// One command's changes to the samples of a series. It applies the duplicate policy and the retention, and queues
+// updates for the series' roll-ups, which are the aggregated series that TS.CREATERULE derives from it.
 //
-// Invariant: for each bucket before that of the newest sample, a roll-up has the bucket's value or the series owes it, in the same row and by the same change (docs/internals/time-series.md).
-// A value is computed from the stored samples. So those are kept for the whole of each bucket that can still get a late one, however short the retention is.
+// Invariant: for each bucket before that of the newest sample, either the roll-up has the bucket's value, or an update
+// for it is pending in the source's row. The update is stored by the same write as the samples that caused it
+// (docs/internals/time-series.md).
+//
+// Aggregates are computed from the stored samples. A bucket that can still receive a late sample therefore keeps all
+// its samples, however short the retention is.
 
 namespace Torc.Commands.TimeSeries.Samples;
 
@@ -10,7 +15,9 @@ internal enum Addition
 {
     Stored,
 
-    /// <summary>It is too like the newest.</summary>
+    /// <summary>
+    /// The sample was dropped by IGNORE, because it is too close to the newest sample in time and value.
+    /// </summary>
     Ignored,
     TooOld,
     Blocked,
@@ -21,13 +28,15 @@ internal enum Addition
 
 internal ref struct SeriesChange
 {
-    /// <summary>What is owed for so long has been left by whoever was to bring it.</summary>
+    /// <summary>
+    /// An update that has been pending this long is assumed to be abandoned, so the next write delivers it.
+    /// </summary>
     private const long OverdueMicros = 2_000_000;
 
     private readonly SeriesRow _row;
     private readonly Instant _now;
     private readonly long _oldFloor;
-    private readonly List<long>? _touched; // times whose buckets may have other values now
+    private readonly List<long>? _touched; // times whose buckets may need a new aggregate
     private readonly List<long>? _changedNumbers; // the times at which a value other than NaN was added or removed
     private bool _hasChangedRule;
 
@@ -40,18 +49,18 @@ internal ref struct SeriesChange
             _changedNumbers = [];
     }
 
-    /// <summary>Null: it has none.</summary>
+    /// <summary>The series' roll-up links, or null if it has none.</summary>
     public SeriesLinks? Links { get; }
 
     public bool HasChanged { get; private set; }
 
-    /// <summary>This change has added to what <see cref="Links"/> owes.</summary>
+    /// <summary>Whether this change has added pending roll-up updates to <see cref="Links"/>.</summary>
     public bool OwesMore { get; private set; }
 
-    /// <summary><see cref="Links"/> must be stored again.</summary>
+    /// <summary>Whether <see cref="Links"/> must be stored again.</summary>
     public readonly bool HasChangedLinks => OwesMore || _hasChangedRule;
 
-    /// <summary>The roll-ups are to be given what they are owed.</summary>
+    /// <summary>Whether the caller should deliver the pending updates to the roll-ups.</summary>
     public readonly bool IsToBeRolledUp => OwesMore || (_touched is not null && IsOverdue(Links!, (_now.WallMs * Instant.MicrosPerMs) - OverdueMicros));
 
     public readonly bool OwesTooMuch => _touched is not null && Links!.Rules.Exists(static rule => rule.Owed.Count >= RollUpRule.OwedMax);
@@ -90,7 +99,7 @@ internal ref struct SeriesChange
         return Addition.Stored;
     }
 
-    /// <summary>Removes the samples from one time to another, and tells how many they were.</summary>
+    /// <summary>Removes the samples in an inclusive time range, and returns their number.</summary>
     public long Remove(long from, long to)
     {
         if (_row.Nearest(Math.Max(from, _oldFloor), isBackwards: false) is not { } first || first.Time > to)
@@ -111,7 +120,7 @@ internal ref struct SeriesChange
         return removed;
     }
 
-    /// <summary>Of a roll-up.</summary>
+    /// <summary>Applies an update from the source to this roll-up series, unless it has already been applied.</summary>
     public void Take(RollUpEntry entry)
     {
         if (entry.Number <= Links!.Taken)
@@ -123,7 +132,9 @@ internal ref struct SeriesChange
             _row.Put(new Sample(entry.From, value));
     }
 
-    /// <summary>Notes what is owed, and then drops what the retention has passed.</summary>
+    /// <summary>
+    /// Queues the roll-up updates, and then drops the blocks that are older than the retention period.
+    /// </summary>
     public void End()
     {
         for (int next = 0; next < Links?.Rules.Count; next++)
@@ -131,7 +142,10 @@ internal ref struct SeriesChange
         _row.DropBefore(KeptFrom(_row.Floor));
     }
 
-    /// <summary>The series gets another retention.</summary>
+    /// <summary>
+    /// Removes the samples that have expired under the old retention period, and the blocks that expire under the new
+    /// one.
+    /// </summary>
     public readonly void Retain(long retentionMs)
     {
         RemoveBefore(KeptFrom(_oldFloor));
@@ -156,7 +170,10 @@ internal ref struct SeriesChange
             _hasChangedRule |= Links.Rules[next].CountWhole(from, to);
     }
 
-    /// <summary>The floor may fall, and is not to uncover samples.</summary>
+    /// <summary>
+    /// Removes expired samples that are still stored, so that they do not reappear when the retention cutoff moves
+    /// back.
+    /// </summary>
     private readonly void RemoveBefore(long time)
     {
         if (time > 0)
@@ -178,7 +195,7 @@ internal ref struct SeriesChange
             Sample? first = _row.Nearest(Math.Max(start, rule.FloorOf(start)), isBackwards: false);
             if (!(first?.Time <= rule.Aggregation.LastOf(start)))
                 continue;
-            // A bucket that holds only NaN has no aggregate, so its earlier one is removed.
+            // A bucket that holds only NaN has no aggregate, so this removes its previous aggregate.
             rule.Owe(start, start, rule.Compute(_row, start)?.Value, _now);
             OwesMore = true;
         }

@@ -15,18 +15,28 @@ internal enum DuplicatePolicy : byte
     Block = 5,
 }
 
-/// <param name="RetentionMs">Samples that are older than the newest by more than this are gone; 0: none is.</param>
-/// <param name="ChunkBytes">Only kept, for TS.INFO, as <paramref name="IsUncompressed"/> is.</param>
-/// <param name="IgnoredMs">A sample is left out that follows the newest within this time, and differs from it by no more than <paramref name="IgnoredDifference"/>.</param>
-internal readonly record struct SeriesSettings(long RetentionMs, int ChunkBytes, DuplicatePolicy Policy = default, bool IsUncompressed = false, long IgnoredMs = 0, double IgnoredDifference = 0)
+/// <param name="RetentionMs">
+/// Samples expire when they are more than this much older than the newest sample. 0 keeps all samples.
+/// </param>
+/// <param name="ChunkBytes">
+/// CHUNK_SIZE. Like <paramref name="IsUncompressed"/>, it affects only TS.INFO and dumps.
+/// </param>
+/// <param name="IgnoredMs">
+/// IGNORE: a sample is dropped if it follows the newest sample within this time, and its value differs by at most
+/// <paramref name="IgnoredDifference"/>.
+/// </param>
+internal readonly record struct SeriesSettings(
+    long RetentionMs, int ChunkBytes, DuplicatePolicy Policy = default, bool IsUncompressed = false,
+    long IgnoredMs = 0, double IgnoredDifference = 0)
 {
     public static SeriesSettings Default => new(0, ChunkBytes: 4096);
 }
 
 /// <summary>
-/// What a series has beside its samples. Numbers are varints, and texts have their length in front.
+/// A series' metadata: its settings, labels and roll-up links. Numbers are varints, and strings are length-prefixed.
 /// <code>
-///  retention | chunk bytes | policy u8 | uncompressed u8 | ignored ms | ignored difference f64 | labels: a text of names and values | links (<see cref="SeriesLinks"/>)
+///  retention | chunk bytes | policy u8 | uncompressed u8 | ignored ms | ignored difference f64
+///  | labels: one string of packed names and values | links (<see cref="SeriesLinks"/>)
 /// </code>
 /// </summary>
 internal readonly ref struct SeriesHead

@@ -6,7 +6,9 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// The links of a series: either its roll-up rules, or the source of which it is a roll-up. Links are valid only under
 /// the key for which they were created, so a copy of the series has none.
 /// <code>
-///  nothing, or: own key | 0 | rules (<see cref="RollUpRule"/>)      or: own key | 1 | key of the source | varint number of the last entry that it took
+///  no links   empty
+///  source     own key | 0 | rules (<see cref="RollUpRule"/>)
+///  roll-up    own key | 1 | source key | sequence number of the last applied update, varint
 /// </code>
 /// </summary>
 internal sealed class SeriesLinks(byte[] own)
@@ -15,19 +17,19 @@ internal sealed class SeriesLinks(byte[] own)
 
     public byte[] Own => own;
 
-    /// <summary>Null: it is no roll-up.</summary>
+    /// <summary>The key of the source series, or null if this series is not a roll-up.</summary>
     public byte[]? Source { get; set; }
 
-    /// <summary>Of a roll-up: the number of the last entry that it took.</summary>
+    /// <summary>For a roll-up, the sequence number of the last update from its source that it has applied.</summary>
     public long Taken { get; set; }
 
     public List<RollUpRule> Rules { get; } = [];
 
-    /// <summary>Those that hold for a key.</summary>
+    /// <summary>Decodes a key's links. Returns empty links if they were created under another key.</summary>
     public static SeriesLinks Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> encoded) =>
         !encoded.IsEmpty && Decode(encoded) is { } links && key.SequenceEqual(links.Own) ? links : new SeriesLinks(key.ToArray());
 
-    /// <summary>Null: the bytes are none.</summary>
+    /// <summary>Returns null if the bytes are malformed.</summary>
     public static SeriesLinks? Decode(ReadOnlySpan<byte> encoded)
     {
         var from = new ByteReader(encoded);

@@ -1,8 +1,10 @@
-// A series is packed as a list: its blocks in order of time, then its head. So a long one lies in pages, and a change touches what it names.
-// The head is last, beside the block that appends change: what differs from the row before is in one place.
+// A series is stored as a list: its sample blocks in time order, followed by its head (the metadata). A long series is
+// therefore split into pages like any list, and a write touches only the affected blocks. The head comes last, next to
+// the block that appends modify, so that the bytes that an append changes are contiguous.
 //
-// Invariant: the samples of a rank are those from the first time of its block up to that of the next one. The first rank has all earlier ones too, and the last all later ones.
-// A change works on decoded blocks that lie over the stored ones, and keeps to these bounds. A series without samples has one rank and no block.
+// A rank is a block's index. Invariant: each rank covers the times from its block's first sample up to the next block's
+// first sample. The first rank also covers all earlier times, and the last rank all later times. A write modifies
+// decoded copies of the blocks, and preserves these bounds. A series without samples has one rank and no block.
 
 using System.Runtime.InteropServices;
 using Torc.Core.Cells;
@@ -14,10 +16,14 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// </summary>
 internal readonly ref struct SeriesRow
 {
-    /// <summary>One count of a paged series reads about so many bytes, so that it does not hold up the shard.</summary>
+    /// <summary>
+    /// Counting the samples of a paged series stops after about this many bytes, so that it does not block the shard.
+    /// </summary>
     private const int CountedBytesMax = 256 << 10;
 
-    /// <summary>One write drops at most so many blocks of a paged series. Later writes drop the rest.</summary>
+    /// <summary>
+    /// One write drops at most this many expired blocks of a paged series. Later writes drop the rest.
+    /// </summary>
     private const int DroppedBlocksMax = 1_024;
 
     /// <summary>The approximate memory that the removal of a block takes, without the copy of the block.</summary>
@@ -27,8 +33,8 @@ internal readonly ref struct SeriesRow
     private readonly ReadOnlySpan<byte> _lastBlock;
     private readonly DecodedBlocks _decoded;
 
-    /// <param name="elements">At their beginning. None: a new series, whose head is given.</param>
-    /// <param name="newHead">Of a new series.</param>
+    /// <param name="elements">A reader at the start of the stored series, or an empty reader for a new series.</param>
+    /// <param name="newHead">The encoded head of a new series.</param>
     public SeriesRow(ElementReader elements, ReadOnlySpan<byte> newHead = default)
     {
         (Blocks, _decoded) = (Math.Max(elements.Left - 1, 0), FreeList<DecodedBlocks>.Rent());
@@ -39,19 +45,19 @@ internal readonly ref struct SeriesRow
         Head = new SeriesHead(elements.MoveNext() ? elements.Name : newHead);
     }
 
-    /// <summary>As they are stored.</summary>
+    /// <summary>The number of stored blocks, ignoring unsaved changes.</summary>
     public int Blocks { get; }
 
     public SeriesHead Head { get; }
 
     public Sample? Newest => Nearest(long.MaxValue, isBackwards: true);
 
-    /// <summary>Earlier samples are beyond the retention, whether or not they are still stored.</summary>
+    /// <summary>The time before which samples have expired, even if they are still stored.</summary>
     public long Floor => Head.Settings.RetentionMs == 0 ? 0 : Math.Max((Newest?.Time ?? 0) - Head.Settings.RetentionMs, 0);
 
     internal int Ranks => Math.Max(Blocks, 1);
 
-    /// <summary>The head of a stored series, without a look at its samples.</summary>
+    /// <summary>Returns the head of a stored series, without decoding its samples.</summary>
     public static SeriesHead HeadOf(ElementReader elements)
     {
         elements.Skip(elements.Left - 1);
@@ -59,7 +65,7 @@ internal readonly ref struct SeriesRow
         return new SeriesHead(elements.Name);
     }
 
-    /// <summary>Whether bytes from outside are a series.</summary>
+    /// <summary>Returns whether untrusted bytes are a valid stored series.</summary>
     public static bool IsRight(ReadOnlyMemory<byte> packed)
     {
         if (!PackedCheck.IsRight(RowKind.Series, packed))
@@ -77,14 +83,17 @@ internal readonly ref struct SeriesRow
         bool hasValues = true;
         while (labels.MoveNext())
             hasValues &= !labels.Value.IsEmpty;
-        return head.IsWhole && hasValues && labels.IsOver && head.Labels.Length <= Labels.BytesMax && Enum.IsDefined(head.Settings.Policy) && head.Settings.ChunkBytes >= 0
+        return head.IsWhole && hasValues && labels.IsOver && head.Labels.Length <= Labels.BytesMax
+            && Enum.IsDefined(head.Settings.Policy) && head.Settings.ChunkBytes >= 0
             && (head.Links.IsEmpty || SeriesLinks.Decode(head.Links) is not null);
     }
 
-    /// <summary>The samples from one time to another, both included. One cursor is used at a time.</summary>
+    /// <summary>
+    /// Iterates over the samples in an inclusive time range. Only one cursor may be in use at a time.
+    /// </summary>
     public SampleCursor Walk(long from, long to, bool isBackwards = false) => new(this, from, to, isBackwards);
 
-    /// <summary>The sample at a time, or else the next one in a direction.</summary>
+    /// <summary>Returns the sample at a time, or else the nearest sample in the given direction.</summary>
     public Sample? Nearest(long time, bool isBackwards)
     {
         SampleCursor cursor = isBackwards ? Walk(0, time, isBackwards: true) : Walk(time, long.MaxValue);
@@ -112,7 +121,7 @@ internal readonly ref struct SeriesRow
 
     public Sample? NumberAfter(long time) => time == long.MaxValue ? null : FindNumber(time + 1, long.MaxValue);
 
-    /// <summary>Samples from a time on. Only the first block is decoded.</summary>
+    /// <summary>Counts the samples at or after a time. Only the first block is decoded.</summary>
     /// <param name="time">The time of the first sample to count.</param>
     /// <param name="rest">If the count of a paged series has stopped early, the time from which to continue.</param>
     public long CountFrom(long time, out long? rest)
@@ -134,7 +143,7 @@ internal readonly ref struct SeriesRow
         return count;
     }
 
-    /// <summary>Adds a sample, or replaces the one of its time.</summary>
+    /// <summary>Adds a sample, replacing any sample with the same timestamp.</summary>
     public void Put(Sample sample)
     {
         List<Sample> samples = ToChange(RankOf(sample.Time));
@@ -145,7 +154,10 @@ internal readonly ref struct SeriesRow
             samples.Insert(place, sample);
     }
 
-    /// <summary>Removes the samples from one time to another, and tells how many they were. Blocks in between are not decoded.</summary>
+    /// <summary>
+    /// Removes the samples in an inclusive time range, and returns their number. Only the first and last blocks are
+    /// decoded.
+    /// </summary>
     public long Remove(long from, long to)
     {
         long removed = 0;
@@ -166,7 +178,7 @@ internal readonly ref struct SeriesRow
         return removed;
     }
 
-    /// <summary>Drops whole blocks, and keeps at least one sample in front of a time.</summary>
+    /// <summary>Drops whole blocks before a time, but keeps at least one sample before it.</summary>
     public void DropBefore(long time)
     {
         if (time <= 0 || Blocks < 2 || BlockAt(1).First >= time)
@@ -176,16 +188,17 @@ internal readonly ref struct SeriesRow
             _decoded.Empty(rank);
     }
 
-    /// <summary>Makes the changes in the elements that it was opened on.</summary>
-    /// <param name="elements">As a table.</param>
-    /// <param name="head">Empty: it stays.</param>
+    /// <summary>Writes the modified blocks back to the stored series.</summary>
+    /// <param name="elements">The elements from which this row was opened, as an editable table.</param>
+    /// <param name="head">The new encoded head, or empty to keep the current one.</param>
     public void Store(ref ElementTable elements, scoped ReadOnlySpan<byte> head)
     {
         if (elements.Count == 0)
             elements.Add(head);
         else if (!head.IsEmpty)
             elements.SetName(elements.At(Blocks), head);
-        for (int next = _decoded.Changed.Count - 1; next >= 0; next--) // from behind: places in front stay as they are
+        // Iterate backward, so that insertions and removals do not shift the ranks that remain to be written.
+        for (int next = _decoded.Changed.Count - 1; next >= 0; next--)
         {
             int rank = _decoded.Changed.GetKeyAtIndex(next);
             ReadOnlySpan<Sample> samples = CollectionsMarshal.AsSpan(_decoded.Changed.GetValueAtIndex(next));
@@ -210,7 +223,7 @@ internal readonly ref struct SeriesRow
         FreeList<DecodedBlocks>.Return(_decoded);
     }
 
-    /// <summary>Valid until those of another rank are asked for.</summary>
+    /// <summary>Returns the decoded samples of a rank. The list is valid until another rank is read.</summary>
     internal List<Sample> SamplesOf(int rank)
     {
         if (_decoded.Changed.TryGetValue(rank, out List<Sample>? changed))
