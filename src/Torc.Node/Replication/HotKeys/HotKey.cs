@@ -10,7 +10,8 @@ namespace Torc.Node.Replication.HotKeys;
 /// <param name="ProcessorMicros">The CPU time that shards spent on the key, including work for other nodes.</param>
 public readonly record struct KeyLoad(double Requests, double Bytes, double ProcessorMicros)
 {
-    public static KeyLoad operator +(KeyLoad left, KeyLoad right) => new(left.Requests + right.Requests, left.Bytes + right.Bytes, left.ProcessorMicros + right.ProcessorMicros);
+    public static KeyLoad operator +(KeyLoad left, KeyLoad right) =>
+        new(left.Requests + right.Requests, left.Bytes + right.Bytes, left.ProcessorMicros + right.ProcessorMicros);
 
     public static KeyLoad operator *(KeyLoad load, double factor) => new(load.Requests * factor, load.Bytes * factor, load.ProcessorMicros * factor);
 
@@ -28,19 +29,24 @@ public enum HotKeyOrder { Requests, Bytes, Processor }
 /// <param name="IsCoalesced">The key's requests are being coalesced.</param>
 public sealed record HotKey(int Database, byte[] Name, bool IsTruncated, KeyLoad Reads, KeyLoad Writes, bool IsCoalesced)
 {
-    /// <summary>A hash of the whole key and its place: the same at all nodes.</summary>
+    /// <summary>A hash of the full key and its keyspace, which is the same on all nodes.</summary>
     public ulong Id { get; init; }
 
     public KeyLoad Total => Reads + Writes;
 
-    /// <summary>Whether a connection's user may read the key. Any thread may ask.</summary>
+    /// <summary>Returns whether the connection's user may read the key. Thread-safe.</summary>
     public bool IsShownTo(Login login) => login.MaySeeKey(Name, IsTruncated);
 
-    /// <summary>The hottest of some keys, the hottest first.</summary>
+    /// <summary>Returns the keys with the highest load, in descending order.</summary>
     public static IReadOnlyList<HotKey> Top(IEnumerable<HotKey> keys, int count, HotKeyOrder order) =>
         [.. keys.Where(key => key.Total.By(order) > 0).OrderByDescending(key => key.Total.By(order)).ThenBy(static key => key.Id).Take(count)];
 
-    /// <summary>Adds up what several nodes tell of the same key.</summary>
+    /// <summary>Adds up the loads that several nodes report for the same key.</summary>
     public static IEnumerable<HotKey> Sums(IEnumerable<HotKey> keys) => keys.GroupBy(static key => key.Id)
-        .Select(static same => same.Aggregate(static (sum, key) => sum with { Reads = sum.Reads + key.Reads, Writes = sum.Writes + key.Writes, IsCoalesced = sum.IsCoalesced || key.IsCoalesced }));
+        .Select(static same => same.Aggregate(static (sum, key) => sum with
+        {
+            Reads = sum.Reads + key.Reads,
+            Writes = sum.Writes + key.Writes,
+            IsCoalesced = sum.IsCoalesced || key.IsCoalesced
+        }));
 }

@@ -15,12 +15,14 @@ namespace Torc.Node.Replication.HotKeys;
 internal static class HotKeyListing
 {
     /// <summary>
-    /// Beyond those that were asked for: a key may be among the hottest of the cluster, and at no single node.
+    /// The number of keys to report beyond those requested, because a key can be among the hottest in the cluster
+    /// without being among the hottest on any single node.
     /// </summary>
     private const int KeysMore = 16;
 
     /// <summary>
-    /// What a node adds to the hottest <paramref name="count"/> keys of its cluster: its own by each order.
+    /// Returns this node's candidates for the cluster's <paramref name="count"/> hottest keys: its top keys by each
+    /// metric.
     /// </summary>
     public static IEnumerable<HotKey> Of(NodeHotKeys hot, int count)
     {
@@ -42,7 +44,9 @@ internal static class HotKeyListing
         reply.Bulk(to.Written);
     }
 
-    /// <summary>False: the reply is no listing, and nothing was added.</summary>
+    /// <summary>
+    /// Appends the keys of a listing. Returns false, and appends nothing, if the reply is an error or malformed.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> reply, List<HotKey> into)
     {
         if (ReplyReader.IsError(reply))
@@ -67,5 +71,8 @@ internal static class HotKeyListing
     }
 
     private static KeyLoad ReadLoad(ref ByteReader from) =>
-        new(BitConverter.Int64BitsToDouble(from.ReadInt64()), BitConverter.Int64BitsToDouble(from.ReadInt64()), BitConverter.Int64BitsToDouble(from.ReadInt64()));
+        new(
+            BitConverter.Int64BitsToDouble(from.ReadInt64()),
+            BitConverter.Int64BitsToDouble(from.ReadInt64()),
+            BitConverter.Int64BitsToDouble(from.ReadInt64()));
 }

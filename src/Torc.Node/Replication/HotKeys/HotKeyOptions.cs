@@ -6,24 +6,27 @@ namespace Torc.Node.Replication.HotKeys;
 /// </summary>
 public sealed record HotKeyOptions
 {
-    /// <summary>False: hot keys are found and told, and their requests run as any others.</summary>
+    /// <summary>If false, hot keys are still detected and reported, but their requests are not coalesced.</summary>
     public bool Coalesces { get; init; } = true;
 
     /// <summary>
-    /// Reads of a key, and changes that can be merged, from the clients of one node. Below it they seldom meet, so
-    /// there is little to share.
+    /// The rate of reads and coalescable writes, from one node's clients, that makes a key hot. Below this rate,
+    /// requests rarely overlap, so coalescing gains little.
     /// </summary>
     public int RequestsPerSecondMin { get; init; } = 500;
 
-    /// <summary>A key is also hot if this many of its requests wait for their own pipelines in one window.</summary>
+    /// <summary>
+    /// A key is also hot if, within one window, this many of its requests have to wait for earlier requests in their
+    /// own pipelines.
+    /// </summary>
     public int DelayedRequestsMin { get; init; } = 8;
 
     /// <summary>The window over which both thresholds are measured.</summary>
     public int WindowMs { get; init; } = 200;
 
-    /// <summary>A key stays tamed for so long after it was last found hot.</summary>
+    /// <summary>How long a key stays coalesced after it was last found to be hot.</summary>
     public int CoolingMs { get; init; } = 1_000;
 
-    /// <summary>Tamed keys in one shard.</summary>
+    /// <summary>The maximum number of coalesced keys per shard.</summary>
     public int KeysMax { get; init; } = 64;
 }

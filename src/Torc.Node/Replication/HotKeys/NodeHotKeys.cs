@@ -15,32 +15,35 @@ public sealed class NodeHotKeys(TorcNode node)
 
     public CoalescingCounts Coalescing => Shards.Aggregate(default(CoalescingCounts), static (sum, shard) => sum + shard.Coalescing.Counts);
 
-    /// <summary>What HOTKEYS START began; null before that, and after HOTKEYS RESET.</summary>
+    /// <summary>The measurement begun by HOTKEYS START. Null before that command, and after HOTKEYS RESET.</summary>
     internal HotKeyTracking? Tracking => Volatile.Read(ref _tracking);
 
-    /// <summary>Every key of the sketches.</summary>
+    /// <summary>The keys in all shards' sketches, with their load per second.</summary>
     internal IEnumerable<HotKey> All => Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Places, 1 / shard.Sampler.Seconds));
 
-    /// <summary>About how long the figures look back.</summary>
+    /// <summary>The approximate period over which the figures are averaged.</summary>
     internal double Seconds => Shards.Select(static shard => shard.Sampler.Seconds).DefaultIfEmpty(1).Max();
 
-    /// <summary>Of all keys together, per second.</summary>
+    /// <summary>The combined load of all keys, per second.</summary>
     internal KeyLoad Total => Shards.Aggregate(default(KeyLoad), static (sum, shard) => sum + (shard.Sampler.Sketch.Total * (1 / shard.Sampler.Seconds)));
 
-    /// <summary>One input of so many is looked at, in the shard that looks at fewest.</summary>
+    /// <summary>The highest sampling ratio among the shards. A ratio of N samples one in N inputs.</summary>
     internal int SampleRatio => Shards.Select(static shard => shard.Sampler.Ratio).DefaultIfEmpty(1).Max();
 
     internal DatabaseMapping Places => node.View.Map?.Places ?? DatabaseMapping.Own;
 
-    /// <summary>Those that are open.</summary>
+    /// <summary>The shards that have been opened so far.</summary>
     private IEnumerable<Shard> Shards => node.Shards.Where(static shard => shard is not null);
 
-    /// <summary>The hottest keys of this node, the hottest first.</summary>
+    /// <summary>Returns this node's hottest keys, in descending order of load.</summary>
     public IReadOnlyList<HotKey> Now(int count, HotKeyOrder order) => HotKey.Top(All, count, order);
 
-    /// <summary>See <see cref="CoalescedKeys.HasLane"/>.</summary>
+    /// <summary>
+    /// Returns whether the request's key has a lane, the queue in which a hot key's requests wait to be coalesced. See
+    /// <see cref="CoalescedKeys.HasLane"/>.
+    /// </summary>
     internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Coalescing.HasLane(request.GateKey);
 
-    /// <summary>False: another connection was faster.</summary>
+    /// <summary>Replaces the current measurement. Returns false if another connection replaced it first.</summary>
     internal bool TryReplace(HotKeyTracking? seen, HotKeyTracking? next) => Interlocked.CompareExchange(ref _tracking, next, seen) == seen;
 }

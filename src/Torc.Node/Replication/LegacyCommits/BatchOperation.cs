@@ -16,7 +16,7 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
 
     protected ushort Self => Shard.View.Self;
 
-    /// <summary>A step was sent, and is not decided yet.</summary>
+    /// <summary>Whether a step has been sent and is still waiting for a quorum.</summary>
     protected bool IsSent { get; set; }
 
     protected abstract BatchStep Step { get; }
@@ -42,7 +42,7 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
         Decide();
     }
 
-    /// <summary>Sends <see cref="Step"/>, which this node has done already, to all other replicas.</summary>
+    /// <summary>Sends <see cref="Step"/>, which this node has already performed, to all other replicas.</summary>
     protected void Send()
     {
         IsSent = true;
@@ -60,7 +60,7 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
         Decide();
     }
 
-    /// <summary>Enough replicas have done the step, or too few are left that could.</summary>
+    /// <summary>Called when enough replicas have acknowledged the step, or when too many have failed.</summary>
     protected abstract void OnDecided(bool isAcknowledged);
 
     private void Acknowledge(int replica, ushort node, bool isComplete)
@@ -69,7 +69,10 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
         _quorum.Acknowledge(replica, reflected: true, Version.None, counts);
     }
 
-    /// <summary>The replica lacks the batch, or the row that a patch applies to.</summary>
+    /// <summary>
+    /// Resends the batch with full rows, to a replica that lacks the batch or the base row of a patch. Returns false if
+    /// the full rows are unavailable or too large.
+    /// </summary>
     private bool TrySendFullRows(ushort node)
     {
         WriteBatch whole = set.WithFullRowsFrom(Shard);

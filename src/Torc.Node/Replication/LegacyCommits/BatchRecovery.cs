@@ -1,8 +1,8 @@
 // Finishes a write batch that its coordinator has abandoned, either for a client's retried commit or for a replica that
 // still has the batch (PendingBatches).
 //
-// It locks all keys of the batch. That reads each row from a quorum, and obtains promises that stop the old
-// coordinator. The rows then decide:
+// Recovery takes a hold (a lock at the coordinator) on each key of the batch. A hold reads the row from a quorum, whose
+// replicas promise to reject older writes, which stops the old coordinator. The rows then decide the outcome:
 //
 //   - A row records the batch. A quorum stored it, so it is committed. Missing rows are written, and existing ones
 //     are written again, because too few replicas may have them.
@@ -27,13 +27,22 @@ namespace Torc.Node.Replication.LegacyCommits;
 
 internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client) : IRequestOwner, IResumable
 {
-    /// <summary>What the row of a key tells of a set.</summary>
+    /// <summary>The state of a key's current row, relative to the batch.</summary>
     public enum Found
     {
+        /// <summary>The row is older than the batch.</summary>
         Before,
+
+        /// <summary>The row contains the batch's write.</summary>
         Made,
+
+        /// <summary>A later plain write has replaced the row.</summary>
         Replaced,
+
+        /// <summary>A later read-modify-write has changed the row, or may have deleted it.</summary>
         Passed,
+
+        /// <summary>The batch's entry is a patch, and this is not the row that it applies to.</summary>
         WithoutBase,
     }
 
@@ -41,7 +50,7 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
     private int _waiting;
     private bool _isCommitting, _isCommitted;
 
-    /// <summary>What a request asks for that is run again.</summary>
+    /// <summary>Reconstructs the batch from the arguments of a retried commit request.</summary>
     public static WriteBatch BatchOf(Request request)
     {
         var parts = new BatchEntry[CommitBatchCommand.EntryCountOf(request)];
@@ -53,7 +62,7 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
         return new WriteBatch(request.RequestId, request.Partition, parts);
     }
 
-    /// <summary>The request that asks for a set, whoever has held its keys.</summary>
+    /// <summary>Fills in a request to commit the batch, without naming the holds that it was first run under.</summary>
     public static void Ask(Request request, WriteBatch set, Shard shard)
     {
         foreach (BatchEntry part in set.Entries)
@@ -81,7 +90,7 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
     {
         _isCommitted = reply.StartsWith("+OK"u8);
         if (--_waiting == 0)
-            shard.Park(this, null); // the operation that answers is still at work
+            shard.Park(this, null); // resume later, because the operation that replied is still on the call stack
     }
 
     public void Resume(ColdRead? finished)
@@ -95,7 +104,10 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
     private void Decide()
     {
         LockOperation?[] held = [.. set.Entries.Select(part => LockOperation.Find(shard, part.GateKey, _lockId))];
-        BatchEntry[] parts = [.. set.Entries.Select((part, index) => held[index] is { } key && part.LacksBaseIn(key.Row) ? part.WithFullRowFrom(shard, set.Partition) : part)];
+        BatchEntry[] parts = [.. set.Entries.Select((part, index) =>
+            held[index] is { } key && part.LacksBaseIn(key.Row)
+            ? part.WithFullRowFrom(shard, set.Partition)
+            : part)];
         Found[] found = [.. parts.Select((part, index) => held[index] is { } key ? Look(part, key.Row) : Found.Passed)];
         bool isOver = IsOver(found);
         bool isLacking = Array.IndexOf(held, null) >= 0 || (!isOver && Array.IndexOf(found, Found.WithoutBase) >= 0);
@@ -105,7 +117,9 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
             BatchEntry part = parts[index];
             bool isWritten = !isLacking && !isOver && found[index] is Found.Before or Found.Made;
             if (isWritten)
-                CommitBatchCommand.Add(keep.Arguments, part.Keyspace, part.Key, _lockId, found[index] == Found.Made ? held[index]!.Value : part.ValueAt(shard.Now.WallMs), part.Stamp);
+                CommitBatchCommand.Add(
+                    keep.Arguments, part.Keyspace, part.Key, _lockId,
+                    found[index] == Found.Made ? held[index]!.Value : part.ValueAt(shard.Now.WallMs), part.Stamp);
             else
                 held[index]?.Unlock();
         }
@@ -128,18 +142,24 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
         }
     }
 
-    /// <summary>It was over before, or never counted: nothing of it is to be written.</summary>
+    /// <summary>
+    /// Returns true if the batch finished earlier or never committed, so that none of it may be written.
+    /// </summary>
     public static bool IsOver(Found[] found) => Array.IndexOf(found, Found.Made) < 0 && Array.IndexOf(found, Found.Passed) >= 0;
 
-    /// <summary>A copy with the set loses the row that a patch is for only to a flush, or when it expires.</summary>
+    /// <summary>
+    /// Classifies a row. A replica that stores the batch can lose a patch's base row only to a flush or to expiry, so
+    /// on such a replica a missing base counts as replaced.
+    /// </summary>
     private Found Look(BatchEntry part, in RowView row) =>
-        Look(set.Name, part, row, shard.GcWatermarks.InEffect(set.Partition)) is var found && found == Found.WithoutBase && client is null ? Found.Replaced : found;
+        Look(set.Name, part, row, shard.GcWatermarks.InEffect(set.Partition)) is var found
+            && found == Found.WithoutBase && client is null ? Found.Replaced : found;
 
     public static Found Look(RequestId name, BatchEntry part, in RowView row, ulong garbageFloor)
     {
         if (row.MaxVersion == part.Stamp || RowChanges.TryFind(row.Changes, name, out _))
             return Found.Made;
-        // A delete that came later may be forgotten by now.
+        // The tombstone of a later delete may already have been collected.
         if (row.IsAbsent && part.Stamp.Stamp <= garbageFloor)
             return Found.Passed;
         if (part.LacksBaseIn(row))
@@ -149,17 +169,18 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
         return row.NamesChanges ? Found.Passed : Found.Replaced;
     }
 
-    /// <summary>Nobody need look at it again.</summary>
+    /// <summary>Discards the batch on all replicas, so that none of them tries to recover it again.</summary>
     private void Drop()
     {
         shard.Batches.Forget(set.Name);
         Send(shard, BatchStep.Drop, set);
-        // A former replica that handed the batch over is no member. It would retry forever, renewing the promises.
+        // A former replica that handed the batch over is not covered by Send. Unless it is notified too, it retries
+        // forever and keeps renewing the promises.
         if (client is { Session: null, Owner: null } && !shard.View.Map!.IsMember(set.Partition, client.OriginNode))
             WriteBatchMessage.Write(shard.Outbox.Immediate(client.OriginNode), 0, BatchStep.Drop, set);
     }
 
-    /// <summary>To all other copies. Nobody waits for what they say.</summary>
+    /// <summary>Sends a step to all other replicas, without waiting for their replies.</summary>
     public static void Send(Shard shard, BatchStep step, WriteBatch set)
     {
         foreach (ushort node in shard.View.Map!.MembersOf(set.Partition))

@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.LegacyCommits;
 /// </summary>
 internal sealed class BatchRequests(Shard shard)
 {
-    /// <summary>False: the message is malformed.</summary>
+    /// <summary>Performs the step that a message requests. Returns false if the message is malformed.</summary>
     public bool TryHandle(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!WriteBatchMessage.TryRead(message, out WriteBatchMessage step))
@@ -36,7 +36,8 @@ internal sealed class BatchRequests(Shard shard)
                 if (made.Outcome == ApplyOutcome.Applied)
                     sets.Forget(step.Name);
                 else
-                    shard.Replicas.TryPark(from, message, made.Cold); // else it is finished later
+                    // if the message cannot wait, recovery finishes the batch later
+                    shard.Replicas.TryPark(from, message, made.Cold);
                 break;
             case BatchStep.Drop:
                 sets.Forget(step.Name);

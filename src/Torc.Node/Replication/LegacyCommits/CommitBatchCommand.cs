@@ -5,10 +5,10 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
-/// The internal command <c>torc.keepset (key keyspace lock value stamp actor)+</c>, which
-/// <see cref="CommitBatchOperation"/> runs. It writes a new <see cref="LockedValue"/> to several locked keys of one
-/// partition, all or none, and releases them. The stamp and actor are the new row's version, as the lock returned it.
-/// The reply is null if a lock has been lost.
+/// The internal command <c>torc.keepset (key keyspace hold value stamp actor)+</c>, which
+/// <see cref="CommitBatchOperation"/> runs. It atomically writes a new <see cref="LockedValue"/> to several keys of one
+/// partition, and releases their holds (locks at the coordinator). The stamp and actor are the new row's version, which
+/// was assigned when the hold was taken. The reply is null if a hold has been lost.
 /// </summary>
 internal static class CommitBatchCommand
 {
@@ -24,7 +24,7 @@ internal static class CommitBatchCommand
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Keys = KeyPositions.One,
         Summary = "Changes several held keys, and lets them go.",
-        OnWrite = static (ref context) => throw new InvariantException("a set of changes was run on one row"),
+        OnWrite = static (ref context) => throw new InvariantException("a write batch was run as a single-key write"),
     };
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);

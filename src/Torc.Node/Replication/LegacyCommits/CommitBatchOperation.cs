@@ -1,9 +1,10 @@
 // Commits a transaction's writes to several keys of one partition atomically.
 //
-//   1. Each key is locked (LockOperation), and a quorum has promised to accept nothing older than its new row.
+//   1. Each key is held, that is, locked at its coordinator (HoldOperation), and a quorum has promised to accept
+//      nothing older than its new row.
 //   2. The batch is sent to all replicas (PendingBatches). A replica that has since given a newer promise refuses
 //      all of it. When a quorum has logged the batch, it is committed, and the client is answered.
-//   3. The replicas apply the rows. When a quorum has done so, the batch is finished, and the locks are released.
+//   3. The replicas apply the rows. When a quorum has done so, the batch is finished, and the holds are released.
 //
 // If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it.
 
@@ -23,7 +24,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private readonly LockOperation[] _keys;
     private readonly long _author;
     private long _takenOffset;
-    private bool _isCommitted; // a quorum took it
+    private bool _isCommitted; // a quorum has stored the batch
     private bool _hasEnded;
 
     private CommitBatchOperation(Shard shard, Request request, LockOperation[] keys)
@@ -31,12 +32,12 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     {
         _request = request;
         _keys = keys;
-        _author = request.Session?.Id ?? 0; // the request is gone when it is answered
+        _author = request.Session?.Id ?? 0; // saved now, because the request is recycled after its reply
     }
 
     protected override BatchStep Step => _isCommitted ? BatchStep.Apply : BatchStep.Store;
 
-    /// <summary>The lock on each key of a batch; null where it is lost.</summary>
+    /// <summary>Returns the hold on each key of the batch, with null for a hold that has been lost.</summary>
     public static LockOperation?[] LocksOf(Shard shard, Request request)
     {
         var keys = new LockOperation?[CommitBatchCommand.EntryCountOf(request)];
@@ -62,7 +63,8 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         if (request.MayBeApplied)
             new BatchRecovery(shard, BatchRecovery.BatchOf(request), request).Begin();
         else
-            shard.Replies.Send(request, "$-1\r\n"u8, refused: false); // others may have changed what the unit saw
+            // Other writers may have changed the rows that the transaction read.
+            shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
     }
 
     private static WriteBatch Join(Request request, LockOperation[] keys)
@@ -115,7 +117,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
                 if (_request is { MayBeApplied: true, Owner: null })
                     Shard.Route(_request);
                 else
-                    Shard.Replies.Send(_request, "$-1\r\n"u8, refused: false); // another coordinator has the keys
+                    Shard.Replies.Send(_request, "$-1\r\n"u8, refused: false); // another coordinator holds the keys
                 break;
             default:
                 End();
@@ -152,7 +154,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private void OnCommitted()
     {
         _isCommitted = true;
-        Shard.Operations.Renew(this); // what comes late speaks of the step before
+        Shard.Operations.Renew(this); // a new operation ID discards late replies to the previous step
         Shard.Outbox.Observe(_takenOffset);
         Shard.Replies.Send(_request, "+OK\r\n"u8, refused: false);
         ApplyRows(null);
@@ -169,7 +171,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
             Shard.Park(this, made.Cold);
     }
 
-    /// <summary>A quorum has all rows in place.</summary>
+    /// <summary>Finishes the batch once a quorum has applied all of its rows.</summary>
     private void EndBatch()
     {
         BatchRecovery.Send(Shard, BatchStep.End, Batch);
@@ -177,7 +179,9 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         End();
     }
 
-    /// <summary>Whether it counts is for a quorum to say, here or at another coordinator.</summary>
+    /// <summary>
+    /// Leaves the batch to recovery, on this node or another, which asks a quorum whether it was committed.
+    /// </summary>
     private void GiveUp()
     {
         Shard.Batches.Leave(Batch.Name);

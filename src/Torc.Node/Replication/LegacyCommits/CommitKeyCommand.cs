@@ -29,7 +29,7 @@ internal static class CommitKeyCommand
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    /// <summary>Adds the arguments that follow the lock.</summary>
+    /// <summary>Adds the arguments that follow the lock ID.</summary>
     public static void Add(CommandBuffer to, in LockedValue value, Version read, Version written)
     {
         value.AddTo(to);

@@ -8,34 +8,36 @@ namespace Torc.Node.Replication.LegacyCommits;
 internal sealed class PendingBatch(WriteBatch set, int slot)
 {
     private readonly List<(IBatchWaiter Waiter, long SinceMicros)> _waiting = [];
-    private int _next; // part to be written
+    private int _next; // the index of the next entry to apply
 
     public WriteBatch Batch { get; set; } = set;
 
-    /// <summary>Where it is in the log.</summary>
+    /// <summary>The number in the key of the log record that stores the batch.</summary>
     public int Slot { get; } = slot;
 
-    /// <summary>In the place of a node: an earlier run of this one took it.</summary>
+    /// <summary>The value of <see cref="From"/> for a batch that was loaded from the log after a restart.</summary>
     public const ushort Nobody = ushort.MaxValue;
 
-    /// <summary>The node that sent it.</summary>
+    /// <summary>The node that sent the batch.</summary>
     public ushort From { get; set; } = Nobody;
 
-    /// <summary>Its coordinator is an operation of this shard, which holds the keys itself.</summary>
+    /// <summary>
+    /// Whether the batch is coordinated by an operation on this shard, which has locked the keys itself.
+    /// </summary>
     public bool IsHere { get; set; }
 
-    /// <summary>A quorum has the set, and all its rows are in place here.</summary>
+    /// <summary>Whether the batch is committed, and this replica has applied all of its rows.</summary>
     public bool IsApplied { get; private set; }
 
-    /// <summary>When it was taken, or somebody last tried to finish it.</summary>
+    /// <summary>The time when the batch was stored, or of the last attempt to finish it.</summary>
     public long SinceMicros { get; set; }
 
-    /// <summary>Tries to finish it that came to nothing.</summary>
+    /// <summary>The number of failed attempts to finish the batch.</summary>
     public int Attempts { get; set; }
 
     public bool IsBeingFinished { get; set; }
 
-    /// <summary>The part that is to be written next; null at the end.</summary>
+    /// <summary>The next entry to apply, or null if all are applied.</summary>
     public BatchEntry? Next => _next < Batch.Entries.Length ? Batch.Entries[_next] : null;
 
     public void Written()
@@ -44,7 +46,7 @@ internal sealed class PendingBatch(WriteBatch set, int slot)
         IsApplied = _next == Batch.Entries.Length;
     }
 
-    /// <summary>It has other versions now, under which all is written once more.</summary>
+    /// <summary>Replaces the batch with a retry that has new versions, so all entries must be applied again.</summary>
     public void Replace(WriteBatch set)
     {
         Batch = set;
@@ -52,10 +54,12 @@ internal sealed class PendingBatch(WriteBatch set, int slot)
         IsApplied = false;
     }
 
-    /// <summary>Goes on when the set is over.</summary>
+    /// <summary>Adds a waiter, which is resumed when the batch has finished.</summary>
     public void Add(IBatchWaiter waiter, long nowMicros) => _waiting.Add((waiter, nowMicros));
 
-    /// <summary>Those that came before a time, or all; they wait no more.</summary>
+    /// <summary>
+    /// Removes and returns the waiters that were added before the given time (by default, all of them).
+    /// </summary>
     public List<IBatchWaiter> TakeWaiting(long beforeMicros = long.MaxValue)
     {
         List<IBatchWaiter> taken = [];

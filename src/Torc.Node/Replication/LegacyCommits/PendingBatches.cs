@@ -2,13 +2,14 @@
 // rolling upgrades, and for logs and backups written before them. To drop it, delete the folder and these hooks:
 //
 //   - Clients/Transactions/TransactionCommit, the client's side, and its use in HeldRun
-//   - LockOperation's states Committing and InBatch, with TryCommit, IsLockedFor, RefusalOf, Join and EndBatch
-//   - Shard.Batches and the checks that use it, and PeerMessageKind.ChangeSet in ReplicaRequests and PeerInputs
+//   - HoldOperation's states Committing and InBatch, with TryCommit, IsLockedFor, RefusalOf, Join and EndBatch
+//   - Shard.LegacyBatches and the checks that use it, and PeerMessageKind.ChangeSet in ReplicaRequests and PeerInputs
 //   - WaitReason.LegacyBatch
 //   - the tests for CommitKeyCommand and CommitBatchCommand in routing and dispatch, and their two command specs
 //   - SavedLog.SetsOf, SavedPartition.Finish and the legacy batches in LocalState
 //
-// The write batches that this replica has stored and does not know to be finished. A batch has three states:
+// This class tracks the write batches that this replica has stored and does not know to be finished. A promise, as in
+// Paxos, is a replica's commitment to reject older writes of a key. A batch has three states:
 //
 //   1. Stored: it is in the log. This replica has promised nothing newer for its keys, and will not until it finishes.
 //   2. Applied: a quorum has stored it, so it is committed, and its rows are in place here.
@@ -19,7 +20,7 @@
 //
 // In the log, a batch is a record of the local keyspace, named "set" followed by a number:
 //
-//   record  | format u8 | partition u16 | WriteBatch |
+//   record  | format u8 | partition u16 | LegacyBatch |
 
 using System.Buffers.Binary;
 using Torc.Core.Cells;
@@ -40,7 +41,7 @@ internal sealed class PendingBatches(Shard shard)
 {
     private const byte FormatVersion = 1;
 
-    /// <summary>Sets that a shard has at once at most.</summary>
+    /// <summary>The maximum number of unfinished batches per shard.</summary>
     private const int SlotsMax = 1024;
 
     private const int FinishAfterMs = 1_000, FinishAfterDownMs = 100, StaggerMs = 300, AttemptsShiftMax = 4;
@@ -48,12 +49,12 @@ internal sealed class PendingBatches(Shard shard)
     private readonly Dictionary<RequestId, PendingBatch> _batches = [];
     private readonly Dictionary<ulong, PendingBatch> _byKey = [];
     private readonly Stack<int> _free = new(Enumerable.Range(0, SlotsMax).Reverse());
-    private readonly List<int> _toForget = []; // the log took nothing at the time
+    private readonly List<int> _toForget = []; // slots still to be deleted, because the log refused the delete
     private readonly ByteWriter _record = new();
 
     public bool IsEmpty => _batches.Count == 0;
 
-    /// <summary>What an earlier run left. The disk is read while nothing else runs yet.</summary>
+    /// <summary>Loads the batches left by the previous run. It reads the disk synchronously, during startup.</summary>
     public void Load(IDisk disk)
     {
         foreach (PendingBatch kept in Read(shard.Store, disk).OrderBy(static kept => kept.Batch.Newest))
@@ -61,7 +62,7 @@ internal sealed class PendingBatches(Shard shard)
         RenewFree();
     }
 
-    /// <summary>The sets of a log that are not over. Reads the disk synchronously.</summary>
+    /// <summary>Returns the unfinished batches in a log. Reads the disk synchronously.</summary>
     public static List<PendingBatch> Read(ShardStore store, IDisk disk)
     {
         var found = new List<PendingBatch>();
@@ -91,13 +92,16 @@ internal sealed class PendingBatches(Shard shard)
         }
     }
 
-    /// <summary>Whether what this copy has of a key is not to be told to somebody who asks for a promise.</summary>
+    /// <summary>
+    /// Returns whether a request for a promise must wait for the key's unfinished batch. The batch's own recovery does
+    /// not wait.
+    /// </summary>
     public bool BlocksPromise(ulong gateKey, RequestId asker) =>
         _byKey.TryGetValue(gateKey, out PendingBatch? kept) && asker != WriteBatch.FinisherOf(kept.Batch.Name);
 
     /// <summary>
-    /// A set of the partition is not over that writes at or below a stamp: a garbage floor there would keep its rows
-    /// out.
+    /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Raising the GC watermark
+    /// that far would cause the batch's rows to be rejected.
     /// </summary>
     public bool HasUpTo(ushort partition, ulong stamp) =>
         !IsEmpty && _batches.Values.Any(kept => kept.Batch.Partition == partition && Array.Exists(kept.Batch.Entries, part => part.Stamp.Stamp <= stamp));
@@ -106,10 +110,13 @@ internal sealed class PendingBatches(Shard shard)
     public bool HasAnyIn(byte keyspace) =>
         _batches.Values.Any(kept => Array.Exists(kept.Batch.Entries, part => part.Keyspace == keyspace));
 
-    /// <summary>Whether a plain read has to wait: where the rows are in place, they may be seen.</summary>
+    /// <summary>Returns whether a plain read of the key must wait, because its batch is not yet applied.</summary>
     public bool Hides(ulong gateKey) => _byKey.TryGetValue(gateKey, out PendingBatch? kept) && !kept.IsApplied;
 
-    /// <summary>Has a request wait when its key is in a set that another node coordinates. False: it may run.</summary>
+    /// <summary>
+    /// Queues the request if its key is in a batch that another node coordinates. Returns false if the request can run
+    /// now.
+    /// </summary>
     public bool TryDefer(Request request)
     {
         if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? kept) || kept.IsHere || request.RequestId == WriteBatch.FinisherOf(kept.Batch.Name))
@@ -118,10 +125,12 @@ internal sealed class PendingBatches(Shard shard)
         return true;
     }
 
-    /// <summary>The same for a peer's message that <see cref="BlocksPromise"/> or <see cref="Hides"/> speaks of.</summary>
+    /// <summary>
+    /// Queues a peer's message for which <see cref="BlocksPromise"/> or <see cref="Hides"/> returned true.
+    /// </summary>
     public void Defer(ulong gateKey, IBatchWaiter message) => _byKey[gateKey].Add(message, shard.Now.MonotonicMicros);
 
-    /// <summary>Takes all of a set, or nothing.</summary>
+    /// <summary>Validates and stores a batch. It is accepted or refused as a whole.</summary>
     public ApplyResult Take(WriteBatch set, ushort from, bool isHere, ColdRead? finished)
     {
         ForgetOlder(set);
@@ -131,7 +140,7 @@ internal sealed class PendingBatches(Shard shard)
 
     /// <summary>Makes every check that could refuse a batch. Nothing is written.</summary>
     /// <param name="set">The batch.</param>
-    /// <param name="isHere">This node coordinates it, and so has promised its versions already.</param>
+    /// <param name="isHere">Whether this node coordinates the batch, and so has already promised its versions.</param>
     /// <param name="finished">The disk read that the caller waited for.</param>
     private ApplyResult Admit(WriteBatch set, bool isHere, ColdRead? finished)
     {
@@ -147,7 +156,7 @@ internal sealed class PendingBatches(Shard shard)
             {
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
-                // A plain write counts as one that came later.
+                // A newer plain write is no conflict, because it is ordered after the batch.
                 promised = row.NamesChanges ? row.MaxVersion : Version.None;
                 ApplyOutcome outcome = part.Prepare(shard, set.Partition, row, out SpaceNeed need);
                 if (outcome != ApplyOutcome.Applied)
@@ -174,9 +183,13 @@ internal sealed class PendingBatches(Shard shard)
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
-    /// <summary>A quorum has the set: its rows go into place. Cold or stalled: go on with it later.</summary>
+    /// <summary>
+    /// Applies the rows of a committed batch. If the outcome is Cold (a disk read is needed) or Stalled, call it again
+    /// later to continue.
+    /// </summary>
     /// <param name="set">
-    /// It need not be kept here: this copy may have refused it, or another one has finished it.
+    /// The batch. It need not be stored here, because this replica may have refused it, or another replica may have
+    /// finished it.
     /// </param>
     public ApplyResult Apply(WriteBatch set, ColdRead? finished)
     {
@@ -190,14 +203,14 @@ internal sealed class PendingBatches(Shard shard)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
                 return Waits(null);
-            kept.Written(); // when more was promised by now, somebody else finishes the set
+            kept.Written(); // if a newer promise rejected the row, another coordinator finishes the batch
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
     public WriteBatch? Find(RequestId name) => _batches.GetValueOrDefault(name)?.Batch;
 
-    /// <summary>Its coordinator gives up: others may finish it.</summary>
+    /// <summary>Records that the local coordinator has given up, so that recovery may finish the batch.</summary>
     public void Leave(RequestId name)
     {
         if (!_batches.TryGetValue(name, out PendingBatch? kept))
@@ -206,7 +219,7 @@ internal sealed class PendingBatches(Shard shard)
         kept.SinceMicros = shard.Now.MonotonicMicros;
     }
 
-    /// <summary>The set is over: its rows are where they belong, or it never counted.</summary>
+    /// <summary>Removes a batch that has finished or never committed, and resumes its waiters.</summary>
     public void Forget(RequestId name)
     {
         if (!_batches.Remove(name, out PendingBatch? kept))
@@ -220,7 +233,7 @@ internal sealed class PendingBatches(Shard shard)
             waiter.Resume(null);
     }
 
-    /// <summary>A try to finish a set ended.</summary>
+    /// <summary>Records the end of an attempt to finish a batch.</summary>
     public void Tried(RequestId name)
     {
         if (!_batches.TryGetValue(name, out PendingBatch? kept))
@@ -230,7 +243,7 @@ internal sealed class PendingBatches(Shard shard)
         kept.SinceMicros = shard.Now.MonotonicMicros;
     }
 
-    /// <summary>Finishes what its coordinator left, and gives up those who have waited for too long.</summary>
+    /// <summary>Starts the recovery of abandoned batches, and fails the waiters that have timed out.</summary>
     public void OnTick()
     {
         _toForget.RemoveAll(TryForget);
@@ -245,7 +258,7 @@ internal sealed class PendingBatches(Shard shard)
                 continue;
             kept.IsBeingFinished = true;
             if (kept.Attempts > 0)
-                // A copy that waits for an older set of one of its keys forgets that.
+                // Resending the batch makes a replica drop any older batch that still blocks one of its keys.
                 BatchRecovery.Send(shard, BatchStep.Store, kept.Batch);
             if (shard.View.Map!.IsReplica(kept.Batch.Partition, shard.View.Self) && shard.IsInSync(kept.Batch.Partition))
                 new BatchRecovery(shard, kept.Batch, client: null).Begin();
@@ -254,7 +267,10 @@ internal sealed class PendingBatches(Shard shard)
         }
     }
 
-    /// <summary>One copy after the other tries, so that they do not outbid each other.</summary>
+    /// <summary>
+    /// Returns whether recovery should start. The replicas' delays are staggered so that they do not preempt each
+    /// other.
+    /// </summary>
     private bool IsDue(PendingBatch kept)
     {
         int afterMs = shard.View.IsUp(kept.From) ? FinishAfterMs : FinishAfterDownMs;
@@ -271,7 +287,7 @@ internal sealed class PendingBatches(Shard shard)
         if (shard.IsPersistent)
         {
             Encode(set, _record);
-            // The store wants a key found before it is put.
+            // The store requires a Find of the key before a Put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
             shard.Store.Space.IsSpending = true;
@@ -306,15 +322,16 @@ internal sealed class PendingBatches(Shard shard)
         {
             _byKey[part.GateKey] = kept;
             if (part.IsPatch)
-                // Nothing may come between the patch and the row that it is for.
+                // No other write may change the base row before the patch is applied.
                 shard.Promises.Pin(part.GateKey, part.Stamp);
         }
     }
 
     /// <summary>
-    /// That there is a newer set of a key shows that an older one is over, or never counted: a quorum had a vote on the
-    /// key since. This copy may be the last to have the older one, when it crashed before it was told. It must not wait
-    /// for its end, as the newer one may wait for this copy.
+    /// Drops older batches that share a key with this one. A newer batch proves that they finished or never committed,
+    /// because a quorum has voted on the key since. This replica may be the last to have an older batch, if it crashed
+    /// before it learned the outcome. Waiting for that batch could deadlock, because the newer batch may need this
+    /// replica.
     /// </summary>
     private void ForgetOlder(WriteBatch set)
     {
@@ -342,7 +359,7 @@ internal sealed class PendingBatches(Shard shard)
         return true;
     }
 
-    /// <summary>After a start: what is not taken.</summary>
+    /// <summary>Rebuilds the stack of free slots after the batches have been loaded.</summary>
     private void RenewFree()
     {
         HashSet<int> taken = [.. _batches.Values.Select(static kept => kept.Slot)];

@@ -6,23 +6,25 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
-/// A transaction's writes to one partition. A replica accepts all of them or none.
-/// It is encoded as an <see cref="EntryList"/>.
+/// A transaction's writes to one partition, in the commit protocol of older releases. A replica accepts all of them or
+/// none. The batch is encoded as an <see cref="EntryList"/>.
 /// </summary>
 internal sealed record WriteBatch(RequestId Name, ushort Partition, BatchEntry[] Entries)
 {
     /// <summary>
-    /// In the place of a change's name: who asks for promises in order to finish the set, and need not wait for that.
+    /// Returns the request ID that the batch's recovery uses. Unlike other requests for the batch's keys, those with
+    /// this ID do not wait for the batch to finish.
     /// </summary>
     public static RequestId FinisherOf(RequestId name) => name with { Number = name.Number | 1UL << 63 };
 
-    /// <summary>The greatest version that it writes.</summary>
+    /// <summary>The highest version that the batch writes.</summary>
     public Version Newest => Entries.Max(static part => part.Stamp);
 
     public bool HasPatches => Array.Exists(Entries, static part => part.IsPatch);
 
     /// <summary>
-    /// The same with whole rows for its patches, as far as a shard has what they are for or what they made.
+    /// Returns a copy of the batch in which each patch is replaced by a full row, if the shard has the patch's base row
+    /// or its result.
     /// </summary>
     public WriteBatch WithFullRowsFrom(Shard shard) =>
         this with { Entries = [.. Entries.Select(part => part.WithFullRowFrom(shard, Partition))] };

@@ -6,21 +6,24 @@ namespace Torc.Node.Replication.LegacyCommits;
 /// <summary>The steps that a replica performs on a write batch. These numbers are sent between nodes.</summary>
 internal enum BatchStep : byte
 {
-    /// <summary>Take it, if nothing newer is there or promised.</summary>
+    /// <summary>
+    /// Store the batch, unless the replica has stored or promised a newer version of one of its keys.
+    /// </summary>
     Store = 1,
 
     /// <summary>
-    /// A quorum took it: put its rows into place. A copy that lacks it answers <see cref="WriteStatus.NeedsWhole"/>.
+    /// Apply the rows, because a quorum has stored the batch. A replica that lacks the batch replies with
+    /// <see cref="WriteStatus.NeedsWhole"/>.
     /// </summary>
     Apply = 2,
 
-    /// <summary>The same with the set, for a copy that lacks it.</summary>
+    /// <summary>Like <see cref="Apply"/>, but includes the batch, for a replica that lacks it.</summary>
     ApplyFull = 3,
 
-    /// <summary>A quorum has the rows in place: forget it.</summary>
+    /// <summary>Discard the batch, because a quorum has applied its rows.</summary>
     End = 4,
 
-    /// <summary>It never counted, or was over long ago: forget it.</summary>
+    /// <summary>Discard the batch without applying it, because it never committed or finished long ago.</summary>
     Drop = 5,
 }
 

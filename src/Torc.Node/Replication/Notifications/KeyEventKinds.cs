@@ -6,10 +6,10 @@ public enum KeyEventKinds
 {
     None = 0,
 
-    /// <summary>To <c>__keyspace@0__:key</c>, with the event's name.</summary>
+    /// <summary>Publishes the event's name to <c>__keyspace@0__:key</c>.</summary>
     ToKeys = 1 << 0,
 
-    /// <summary>To <c>__keyevent@0__:event</c>, with the key.</summary>
+    /// <summary>Publishes the key to <c>__keyevent@0__:event</c>.</summary>
     ToEvents = 1 << 1,
     Generic = 1 << 2,
     String = 1 << 3,
@@ -24,21 +24,25 @@ public enum KeyEventKinds
     Missed = 1 << 12,
     New = 1 << 13,
 
-    /// <summary>No event: a node with tracking clients is told of all that is stored. See <c>Tracker</c>.</summary>
+    /// <summary>
+    /// An internal flag, not a Redis event class. While clients use CLIENT TRACKING, it reports every stored row to the
+    /// node's <c>Tracker</c>.
+    /// </summary>
     Stored = 1 << 14,
     Overwritten = 1 << 15,
     TypeChanged = 1 << 16,
     All = Generic | String | List | Set | Hash | SortedSet | Expired | Evicted | Stream | Module,
 }
 
-/// <summary>The same in the letters of Redis.</summary>
+/// <summary>Converts between <see cref="KeyEventKinds"/> and the flag letters that Redis uses.</summary>
 public static class KeyEventLetters
 {
     public const string Known = "Ag$lshzxeKEtmdnoc";
 
     private static readonly (char Letter, KeyEventKinds Kinds)[] Letters =
     [
-        ('g', KeyEventKinds.Generic), ('$', KeyEventKinds.String), ('l', KeyEventKinds.List), ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
+        ('g', KeyEventKinds.Generic), ('$', KeyEventKinds.String), ('l', KeyEventKinds.List),
+        ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
         ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream), ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
         ('o', KeyEventKinds.Overwritten), ('c', KeyEventKinds.TypeChanged),
         ('K', KeyEventKinds.ToKeys), ('E', KeyEventKinds.ToEvents), ('m', KeyEventKinds.Missed),
@@ -57,7 +61,7 @@ public static class KeyEventLetters
         return true;
     }
 
-    /// <summary>As CONFIG GET shows them.</summary>
+    /// <summary>Formats the flags as CONFIG GET shows them.</summary>
     public static string Show(KeyEventKinds kinds)
     {
         bool isAll = (kinds & KeyEventKinds.All) == KeyEventKinds.All;

@@ -8,7 +8,7 @@ internal readonly struct KeyEventList(ulong numbers)
 {
     private const int BitsOfNumber = 8;
 
-    /// <summary>The first in the lowest byte.</summary>
+    /// <summary>The packed event numbers, with the first event in the lowest byte.</summary>
     public ulong Numbers => numbers;
 
     public bool IsEmpty => numbers == 0;
@@ -21,7 +21,7 @@ internal readonly struct KeyEventList(ulong numbers)
         return new KeyEventList(numbers | ((ulong)number << place));
     }
 
-    /// <summary>The first one, and what is left without it.</summary>
+    /// <summary>Extracts the first event's number, and returns the rest of the list.</summary>
     public KeyEventList TakeFirst(out byte number)
     {
         number = (byte)numbers;

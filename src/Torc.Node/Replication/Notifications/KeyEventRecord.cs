@@ -1,19 +1,26 @@
 namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
-/// A key event on its way from a shard or session to the node's broker: <c>number u8 | keyspace u8 | key blob</c>.
-/// Events for client-side caching have reserved numbers, and append <c>client u64 | change u64</c>. A MONITOR line
-/// travels the same way, in place of the key, so that it leaves together with the replies of its turn.
+/// A key event on its way from a shard or session to the node's pub/sub broker: <c>number u8 | keyspace u8 | key
+/// blob</c>. Events for client-side caching have reserved numbers, and append <c>client u64 | change u64</c>. A MONITOR
+/// line travels the same way, in place of the key, so that it is released together with the replies to the same batch
+/// of requests.
 /// </summary>
 public readonly ref struct KeyEventRecord
 {
-    /// <summary>A row was stored: by a client of this node, or 0, as a change of some number.</summary>
+    /// <summary>
+    /// A row was stored. <see cref="Client"/> is the writer, or 0 if that is not a client of this node, and
+    /// <see cref="Change"/> is the write's sequence number.
+    /// </summary>
     internal const byte Stored = 255;
 
-    /// <summary>Many keys are gone at once.</summary>
+    /// <summary>Many keys were removed at once, as by FLUSHDB.</summary>
     internal const byte Flushed = 254;
 
-    /// <summary>A client has read the key by a command that began after a change of some number.</summary>
+    /// <summary>
+    /// A client has read the key. <see cref="Change"/> is the sequence number of the last write before its command
+    /// began.
+    /// </summary>
     internal const byte WasRead = 253;
 
     /// <summary>A line for MONITOR.</summary>
@@ -25,10 +32,12 @@ public readonly ref struct KeyEventRecord
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>Of <see cref="IsOfTracking"/>.</summary>
+    /// <summary>The client's ID. Set only if <see cref="IsOfTracking"/> is true.</summary>
     internal long Client { get; private init; }
 
-    /// <summary>The same: see <see cref="ChangeNumbers"/>.</summary>
+    /// <summary>
+    /// A sequence number from <see cref="ChangeNumbers"/>. Set only if <see cref="IsOfTracking"/> is true.
+    /// </summary>
     internal long Change { get; private init; }
 
     internal bool IsOfTracking => Number >= WasRead;

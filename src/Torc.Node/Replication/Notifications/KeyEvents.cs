@@ -131,10 +131,12 @@ internal static class KeyEvents
     /// <summary>A value of <see cref="WriteContext.Event"/> that suppresses the command's notification.</summary>
     public static byte Silent => byte.MaxValue;
 
-    /// <summary>A read found no key.</summary>
+    /// <summary>The notification for a read of a missing key.</summary>
     public static KeyEventList Missed { get; } = new KeyEventList().With(Find("keymiss"));
 
-    /// <summary>A key went for want of memory; its time may have been over, too.</summary>
+    /// <summary>
+    /// The notification for an evicted key: "expired" if its TTL had already passed, otherwise "evicted".
+    /// </summary>
     public static KeyEventList Gone(bool wasExpired) => new KeyEventList().With(wasExpired ? Expired : Evicted);
 
     /// <summary>The notifications for removing what has expired from a row.</summary>
@@ -168,8 +170,8 @@ internal static class KeyEvents
         : throw new InvariantException($"there is no keyspace notification named {name}");
 
     /// <summary>
-    /// What a handler's change is told as. A key that had expired is told before what takes its place, and a key that
-    /// goes with its last element after the command.
+    /// Returns the notifications for a handler's write, in order. The expiry of the old value comes before the
+    /// command's own event, and the "del" for an emptied collection comes after it.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public static KeyEventList Of(in WriteContext context, in RowView delta)
@@ -203,7 +205,7 @@ internal static class KeyEvents
         return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
     }
 
-    /// <summary>The one notification that names a change in a feed, or 0 if the handler causes none.</summary>
+    /// <summary>The single event that describes a write in a change feed, or 0 if the handler causes none.</summary>
     public static byte ForFeed(in WriteContext context, in RowView delta)
     {
         byte own = context.Event != 0 ? context.Event : context.Request.Spec.EventNumber;
@@ -217,7 +219,10 @@ internal static class KeyEvents
     /// <summary>Whether a command stores a whole value that comes from another key or from a dump.</summary>
     public static bool ReplacesValue(CommandSpec spec) => spec.EventNumber == Created || spec.EventNumber == Restored;
 
-    /// <summary>The expiry replaces the command's own notification, unless it has also written values.</summary>
+    /// <summary>
+    /// Returns the notifications of a command that set an expiry time in the past. The expiry replaces the command's
+    /// own event, unless the command also wrote values.
+    /// </summary>
     private static KeyEventList OfPastTtl(in WriteContext context, byte own, KeyEventList events, bool isDeleted)
     {
         if (context.Expired.Fields == 0)
@@ -227,7 +232,10 @@ internal static class KeyEvents
         return events.With(FieldsExpired).With(isDeleted ? Deleted : default);
     }
 
-    /// <summary>Any write replaces a key that has ended, but only hash commands remove single expired fields.</summary>
+    /// <summary>
+    /// Returns the notifications for the expired data that a write removes. Any write replaces an expired key, but only
+    /// hash commands remove individual expired fields.
+    /// </summary>
     private static KeyEventList OfExpiry(in WriteContext context, byte own) =>
         !context.IsLive || own == Expired || KindOf(own) == KeyEventKinds.Hash
             ? Of(Expirations.Find(context.Row, context.Now.WallMs))

@@ -7,9 +7,10 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Operations;
 
 /// <summary>
-/// The blocked clients (BLPOP, XREAD BLOCK) that wait at a key's coordinator, each as a <see cref="LockOperation"/>.
-/// When <see cref="AwaitedKeys"/> reports a write, the client that has waited longest is woken and locks the key. The
-/// next one is woken only after that client has taken its element.
+/// The blocked clients (BLPOP, XREAD BLOCK) that wait at a key's coordinator. Each is a <see cref="LockOperation"/>, a
+/// request for a hold (an exclusive lock at the coordinator). When <see cref="AwaitedKeys"/> reports a write, the
+/// client that has waited longest is woken and takes the hold. The next client is woken only after the first has taken
+/// its element.
 /// </summary>
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
@@ -38,10 +39,13 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
             _byKey.Remove(operation.GateKey);
     }
 
-    /// <summary>The one of a hold, if it waits.</summary>
-    public LockOperation? Find(ulong key, ulong hold) => _byKey.TryGetValue(key, out List<LockOperation>? waiting) ? waiting.Find(operation => operation.LockId == hold) : null;
+    /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>
+    public LockOperation? Find(ulong key, ulong hold) =>
+        _byKey.TryGetValue(key, out List<LockOperation>? waiting)
+        ? waiting.Find(operation => operation.LockId == hold)
+        : null;
 
-    /// <summary>All are to be asked for again.</summary>
+    /// <summary>Makes all waits end by the deadline, so that the clients' nodes request them again.</summary>
     public void EndSoon(long deadlineMicros)
     {
         foreach (LockOperation operation in All)
@@ -74,13 +78,20 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         }
     }
 
-    /// <summary>A hold was let go that is not there: it may be on its way, or queue for its key.</summary>
+    /// <summary>
+    /// Records the release of a hold that has not been granted, because its request is still in flight or queued for
+    /// the key.
+    /// </summary>
     public void Cancel(ulong key, ulong hold) => _cancelled.Add(StableHash.Combine(key, hold));
 
     public bool IsCancelled(ulong key, ulong hold) =>
-        (_cancelled.Count > 0 || _cancelledBefore.Count > 0) && StableHash.Combine(key, hold) is var name && (_cancelled.Contains(name) || _cancelledBefore.Contains(name));
+        (_cancelled.Count > 0 || _cancelledBefore.Count > 0)
+            && StableHash.Combine(key, hold) is var name
+            && (_cancelled.Contains(name) || _cancelledBefore.Contains(name));
 
-    /// <summary>No hold is on its way for longer than <paramref name="lifeMicros"/>.</summary>
+    /// <summary>
+    /// Discards old cancellations. A hold request is never in flight for longer than <paramref name="lifeMicros"/>.
+    /// </summary>
     public void OnTick(Instant now, long lifeMicros)
     {
         if (now.MonotonicMicros - _turnedMicros < lifeMicros)
@@ -90,14 +101,14 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         _cancelled.Clear();
     }
 
-    /// <summary>Looks at the keys that have changed.</summary>
+    /// <summary>Wakes the first matching waiter of each key that has been written.</summary>
     public void Wake()
     {
         while (awaited.TryTake(out ulong key, out RowKind kind))
         {
             if (!_byKey.TryGetValue(key, out List<LockOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
                 continue;
-            // That client wakes the next one when it is done, and must not be overtaken.
+            // A client that was already woken wakes the next one when it is done, and must not be overtaken.
             if (gate.WaitersOf(key).First?.Value is LockOperation { WasWoken: true })
                 continue;
             Remove(first);

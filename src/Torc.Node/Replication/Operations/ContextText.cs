@@ -5,8 +5,8 @@ namespace Torc.Node.Replication.Operations;
 
 /// <summary>
 /// The text form of a <see cref="CausalContext"/>, which clients get from TORC.GET and pass to TORC.PUT. It is
-/// base64url, with a checksum that covers the key and its database, so a context of another key is rejected. An empty
-/// text has seen no values.
+/// base64url, with a checksum that covers the key and its database, so a context of another key is rejected. The empty
+/// string is the context of a client that has read no values.
 /// </summary>
 internal static class ContextText
 {
@@ -20,7 +20,7 @@ internal static class ContextText
         return Base64Url.EncodeToUtf8(bytes.Written);
     }
 
-    /// <summary>Null: it is none of this key.</summary>
+    /// <summary>Parses a context. Returns null if the text is malformed or belongs to another key.</summary>
     public static CausalContext? Read(ReadOnlySpan<byte> text, byte place, ReadOnlySpan<byte> key)
     {
         var context = new CausalContext();
@@ -34,5 +34,6 @@ internal static class ContextText
         return from.ReadUInt32() == ChecksumOf(bytes.AsSpan(..^sizeof(uint)), place, key) && from.Complete ? context : null;
     }
 
-    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, byte place, ReadOnlySpan<byte> key) => (uint)StableHash.Hash64(bytes, StableHash.Hash64(key, place));
+    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, byte place, ReadOnlySpan<byte> key) =>
+        (uint)StableHash.Hash64(bytes, StableHash.Hash64(key, place));
 }

@@ -1,6 +1,6 @@
 // A quorum read in one round trip, from a node that is not a replica. A forwarded read normally takes two, because the
-// coordinator asks the other replicas for their digests. Here the client's node asks those witnesses itself, while the
-// coordinator answers from its own row and adds that row's digest.
+// coordinator asks the other replicas (the witnesses) for their digests. Here the client's node asks the witnesses
+// itself, while the coordinator answers from its own row and adds that row's digest.
 //
 // Equal digests prove what they prove in ReadPhase: a quorum of in-sync replicas, all at the same epoch, had the row
 // after the read began. In any other case ForwardOperation forwards the read again in the ordinary way, so merging and
@@ -38,7 +38,10 @@ internal sealed class DirectRead(Shard shard)
 
     public bool IsConfirmed => !Reply.IsEmpty && _unanswered.IsEmpty && !_isUnconfirmable;
 
-    /// <summary>A read fails only after the coordinator's reply, because that may need no confirmation.</summary>
+    /// <summary>
+    /// Whether confirmation has failed. It stays false until the coordinator replies, because that reply may need no
+    /// confirmation.
+    /// </summary>
     public bool HasFailed => !Reply.IsEmpty && _isUnconfirmable;
 
     private ReadOnlySpan<ushort> Replicas => _map!.ReplicasOf(_partition);
@@ -142,7 +145,10 @@ internal sealed class DirectRead(Shard shard)
         return chosen.Without(first);
     }
 
-    /// <summary>A mismatch with another data center would cost far more than the local hop that is saved.</summary>
+    /// <summary>
+    /// Returns whether a replica can be a witness. Remote replicas cannot, because a mismatch with another data center
+    /// would cost far more than the local hop that is saved.
+    /// </summary>
     private bool IsSuitable(ushort node, ushort partition)
     {
         ClusterView view = shard.View;

@@ -18,19 +18,22 @@ internal sealed class Fallbacks(Shard shard)
 {
     public const int None = -1;
 
-    /// <summary>Refusals remembered; beyond it all are forgotten, which costs a question each.</summary>
+    /// <summary>
+    /// The maximum number of remembered refusals. At the limit all are cleared, which costs one more refused hint for
+    /// each.
+    /// </summary>
     private const int RefusalsMax = 1_024;
 
-    /// <summary>In the place of a replica that has no fallback.</summary>
+    /// <summary>The placeholder in a list of fallbacks for a replica that has none.</summary>
     public const ushort NoNode = ushort.MaxValue;
 
     private readonly Dictionary<(ushort Fallback, ushort Target), long> _refusedUntil = [];
 
     /// <summary>The fallback for a replica of a partition, or <see cref="None"/>.</summary>
-    /// <param name="map">Whose replicas the write goes to.</param>
-    /// <param name="partition">Of the key.</param>
+    /// <param name="map">The cluster map that determines the write's replicas.</param>
+    /// <param name="partition">The key's partition.</param>
     /// <param name="target">The replica that is down.</param>
-    /// <param name="used">Fallbacks of this write so far.</param>
+    /// <param name="used">The fallbacks already chosen for this write.</param>
     public int Choose(ClusterMap map, int partition, ushort target, ReadOnlySpan<ushort> used)
     {
         if (map.Nodes.Count == map.ReplicasPerPartition || !shard.Hints.AcceptsHintsFor(target))
@@ -40,7 +43,8 @@ internal sealed class Fallbacks(Shard shard)
         for (int i = 0; i < map.Nodes.Count; i++)
         {
             ushort node = map.Nodes[i].Id;
-            if (map.Nodes[i].State != NodeState.Normal || !shard.View.IsUp(node) || IsOwner(map, partition, node) || used.Contains(node) || HasRefused(node, target))
+            if (map.Nodes[i].State != NodeState.Normal || !shard.View.IsUp(node)
+                || IsOwner(map, partition, node) || used.Contains(node) || HasRefused(node, target))
                 continue;
             (bool IsRemote, ulong Rank) rank = (!Counts(map, node, target), FallbackOrder.Rank(partition, node));
             if (best != None && rank.CompareTo(bestRank) >= 0)
@@ -51,7 +55,7 @@ internal sealed class Fallbacks(Shard shard)
         return best;
     }
 
-    /// <summary>Replicas of a partition that are down and for which a hint could count.</summary>
+    /// <summary>Returns the replicas that are down and for which a hint would count toward a quorum.</summary>
     public ReplicaSet Hintable(ClusterMap map, int partition)
     {
         Span<ushort> used = stackalloc ushort[ReplicaSet.ReplicasMax];
@@ -71,13 +75,14 @@ internal sealed class Fallbacks(Shard shard)
     }
 
     /// <summary>
-    /// A hint stands in for its target in the target's data centre only: else EACH_QUORUM would be met with all copies
-    /// in one.
+    /// Returns whether a hint on the fallback counts toward a quorum. It must be in the target's data center, or
+    /// EACH_QUORUM could be met with all copies in one data center.
     /// </summary>
     public static bool Counts(ClusterMap map, ushort fallback, ushort target) => map.DataCentreOf(fallback) == map.DataCentreOf(target);
 
     /// <summary>
-    /// A fallback takes no hints for a target now: its budget is spent, its disk full, or the target away for too long.
+    /// Records that a fallback has refused a hint, because its hint budget is used up, its disk is full, or the target
+    /// has been down for too long.
     /// </summary>
     public void OnRefused(ushort fallback, ushort target)
     {

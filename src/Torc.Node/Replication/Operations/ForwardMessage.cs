@@ -31,7 +31,7 @@ public static class ForwardMessage
         to.End();
     }
 
-    /// <summary>The body alone, within another message.</summary>
+    /// <summary>Writes only the body, for embedding in another message.</summary>
     public static void WriteBody(ByteWriter body, ulong operation, Request request, bool isDirectRead = false)
     {
         body.WriteUInt64(operation);
@@ -47,7 +47,7 @@ public static class ForwardMessage
             body.WriteBlob(request.Arguments[i]);
     }
 
-    /// <summary>Looks at no more than leads to the key.</summary>
+    /// <summary>Extracts the key without decoding the rest of the request.</summary>
     public static bool TryReadKey(ReadOnlySpan<byte> body, out byte keyspace, out ReadOnlySpan<byte> key)
     {
         var reader = new ByteReader(body);
@@ -63,10 +63,10 @@ public static class ForwardMessage
         return keyIndex < count && !reader.Failed;
     }
 
-    /// <summary>Of a body whose key could be read.</summary>
+    /// <summary>Returns the command kind of a body that <see cref="TryReadKey"/> has accepted.</summary>
     public static CommandKind KindOf(ReadOnlySpan<byte> body) => (CommandKind)body[sizeof(ulong) + 2];
 
-    /// <summary>Fills a request; false when the bytes are not a request that this node knows how to run.</summary>
+    /// <summary>Decodes a request. Returns false if it is malformed or this node cannot run it.</summary>
     public static bool TryRead(in PeerMessage message, CommandTable table, ClusterMap map, Request into)
     {
         var reader = new ByteReader(message.Body);
@@ -95,7 +95,10 @@ public static class ForwardMessage
         return into.Partition == message.Partition && IsRunnable(into);
     }
 
-    /// <summary>A request without a session has the flag only if a peer has sent it, so the level allows it.</summary>
+    /// <summary>
+    /// Returns whether to set the Valkey flag. A request without a session has the flag only if a peer sent it, which
+    /// proves that the cluster level allows it.
+    /// </summary>
     private static bool SendsValkeyFlag(Request request) => request.Session is { } session
         ? ReferenceEquals(request.Dialect, Dialect.Valkey) && session.View.Map?.Level >= ClusterLevel.Dialects
         : request.IsForwardedAsValkey;
@@ -110,9 +113,10 @@ public static class ForwardMessage
 }
 
 /// <summary>
-/// The coordinator's answer to a forwarded request: <c>operation u64 | refused u8 | reply blob</c>; refused is 2 for
-/// one that may have been made all the same. The value 3 is not a refusal: it marks the unconfirmed reply to a
-/// <see cref="DirectRead"/>, and <c>digest u64 | is live u8</c> follow the reply.
+/// The coordinator's reply to a forwarded request: <c>operation u64 | refused u8 | reply blob</c>. The refused byte is
+/// 1 for a refusal, and 2 for a refusal of a request that an earlier attempt may have applied. The value 3 is not a
+/// refusal: it marks the unconfirmed reply to a <see cref="DirectRead"/>, and <c>digest u64 | is live u8</c> follow the
+/// reply.
 /// </summary>
 public readonly ref struct ForwardReply
 {
@@ -120,12 +124,15 @@ public readonly ref struct ForwardReply
 
     public ulong Operation { get; private init; }
 
-    /// <summary>Proved not applied, but for <see cref="MayBeApplied"/>: another coordinator may be tried.</summary>
+    /// <summary>
+    /// Whether the coordinator refused the request, so that another may be tried. The request was not applied, unless
+    /// <see cref="MayBeApplied"/> is set.
+    /// </summary>
     public bool Refused { get; internal init; }
 
     /// <summary>
-    /// Of a change with a name (<see cref="IdentifiedForwardMessage"/>) that was refused: some run may have made it
-    /// before.
+    /// Whether an earlier attempt may have applied the refused request. Set only for requests that have a request ID
+    /// (<see cref="IdentifiedForwardMessage"/>).
     /// </summary>
     public bool MayBeApplied { get; internal init; }
 

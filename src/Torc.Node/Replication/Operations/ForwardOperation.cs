@@ -11,13 +11,15 @@ namespace Torc.Node.Replication.Operations;
 
 /// <summary>
 /// A sequence of requests that must stay in order: those of one connection or one peer on one key. Keys whose hashes
-/// collide share a line.
+/// collide share a sequence.
 /// </summary>
 internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulong GateKey)
 {
     public static ForwardLine Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
 
-    /// <summary>Whether it is a client's write, which its session may let overlap with earlier writes.</summary>
+    /// <summary>
+    /// Returns whether the request is a client's write, which its session may overlap with earlier writes.
+    /// </summary>
     public static bool IsOrdered(Request request) => request.Session is not null
         && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite && !RequestRouting.IsCommit(request);
 }
@@ -40,7 +42,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     private long _startedMicros;
     private ushort _node;
     private int _forwards;
-    private byte[]? _refusal; // the last one
+    private byte[]? _refusal; // the most recent refusal
     private DirectRead? _direct; // null unless the current attempt is a direct read
     private bool _hasRequestId;
     private bool _wasRetried;
@@ -52,6 +54,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
 
     public ForwardLine Line { get; private set; }
 
+    /// <summary>Whether the request concerns a hold, a transaction's lock at the key's coordinator.</summary>
     public bool IsForHold { get; private set; }
 
     /// <summary>
@@ -61,7 +64,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
 
     public override Request? Subject => _request;
 
-    /// <summary>It is not under way: see <see cref="RefusedForwards"/>.</summary>
+    /// <summary>Whether the request waits in <see cref="RefusedForwards"/> instead of being in flight.</summary>
     public bool IsWaiting { get; private set; }
 
     public bool ChangesNothing => _request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk
@@ -69,13 +72,17 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
 
     public ushort Coordinator => _node;
 
-    /// <summary>Includes the time of an earlier attempt with the same request ID, up to the hedging delay.</summary>
+    /// <summary>
+    /// The request's age. It includes the time of an earlier attempt with the same request ID, up to the hedging delay.
+    /// </summary>
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
     public bool CanHedge =>
         _hasRequestId && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
 
-    /// <summary>The coordinator's reply to a hedged request: null while it may come, empty if it has failed.</summary>
+    /// <summary>
+    /// The first coordinator's reply to a hedged request: null while it is pending, empty if that attempt failed.
+    /// </summary>
     public byte[]? FirstReply { get; private set; }
 
     public void Assign(Request request)
@@ -101,7 +108,9 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
 
     public override void Prefetch() => CpuCache.Prefetch(_request, Request.PrefetchBytes);
 
-    /// <summary>It is a change that may be run by several, and made once.</summary>
+    /// <summary>
+    /// Gives the write a request ID, so that it is applied only once even if several coordinators run it.
+    /// </summary>
     public void AssignRequestId()
     {
         _hasRequestId = true;
@@ -114,7 +123,9 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         _request.Attempt.WasForwarded = true;
     }
 
-    /// <summary>While a write is rerouted, later writes of its line wait (<see cref="RefusedForwards"/>).</summary>
+    /// <summary>
+    /// Marks the write as rerouted, which makes later writes of its sequence wait (<see cref="RefusedForwards"/>).
+    /// </summary>
     public void SetRerouted(bool isRerouted)
     {
         if (isRerouted == _isRerouted || (isRerouted && !ForwardLine.IsOrdered(_request)))
@@ -126,7 +137,10 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
     public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
 
-    /// <summary>Later writes of the line wait, because they could overtake this one at the usual coordinator.</summary>
+    /// <summary>
+    /// Sends the write as an offer, which the replica either commits in one round or declines. Later writes of the
+    /// sequence wait, because they could overtake this one at the usual coordinator.
+    /// </summary>
     public void BeginOffer(ushort proposer)
     {
         SetRerouted(true);
@@ -193,12 +207,14 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// <summary>Forwards the request in the ordinary way after a direct read or an offer has failed.</summary>
     private void LeaveShortcut()
     {
-        _forwards--; // the node has not refused to coordinate it
+        _forwards--; // this attempt does not count as a refusal
         Shard.RefusedForwards.Defer(this);
         Shard.RefusedForwards.Resume(Line);
     }
 
-    /// <summary>From then on it is offered again with each tick, not at once.</summary>
+    /// <summary>
+    /// Whether a write that may have been applied has used up its immediate retries. It is then retried once per tick.
+    /// </summary>
     private bool WasOfferedToAll => _request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
 
     public override void OnTick()
@@ -223,15 +239,18 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     }
 
     /// <summary>
-    /// No replica is left to coordinate the request. Returns true if it is to be offered to all of them again on the
-    /// next tick, because nodes do not get the maps of a move at the same time.
+    /// Called when no replica is left to coordinate the request. Returns true if all replicas should be tried again on
+    /// the next tick, because the partition is moving and nodes receive the new map at different times.
     /// </summary>
     public bool TryWaitForMove() => _waitsForMove =
         _refusal.AsSpan().StartsWith("-UNAVAILABLE "u8) && AgeMs < Shard.Options.ForwardTimeoutMs / 2
         && (Shard.HasJustMoved(_request.Partition)
             || (Shard.View.Map!.IsPending(_request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
 
-    /// <summary>Moves a request that changes nothing. A transaction asks for a lock again, under a new ID.</summary>
+    /// <summary>
+    /// Moves a read-only request to another coordinator. A request for a hold fails instead, and its transaction asks
+    /// again under a new ID.
+    /// </summary>
     public void LeaveStalledCoordinator()
     {
         if (LockCommands.IsLock(_request.Spec))
@@ -242,7 +261,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         }
         else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
         {
-            _forwards--; // a stall is no refusal
+            _forwards--; // a stall does not count as a refusal
             Resend(next);
         }
     }
@@ -303,8 +322,8 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     }
 
     /// <summary>
-    /// Its coordinator may have made the change and cannot tell. Those behind it in its line go the same way, behind
-    /// it.
+    /// Retries a write whose coordinator may have applied it but cannot report the outcome. Later requests of the
+    /// sequence follow it to the new coordinator, in order.
     /// </summary>
     private void TryAnotherCoordinator()
     {
@@ -313,7 +332,10 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         Shard.RefusedForwards.Resume(Line);
     }
 
-    /// <summary>Its coordinator refused it, or, without a refusal, answered too early.</summary>
+    /// <summary>
+    /// Suspends the request until it is resent. The refusal is empty if the request was deferred for another reason,
+    /// for example because it overtook an earlier write.
+    /// </summary>
     public void Wait(ReadOnlySpan<byte> refusal)
     {
         IsWaiting = true;
@@ -327,7 +349,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         _excluded.Add(_node);
     }
 
-    /// <summary>Another node that would coordinate it, this one perhaps, or <see cref="Router.None"/>.</summary>
+    /// <summary>Returns the next coordinator to try, which may be this node, or <see cref="Router.None"/>.</summary>
     public int NextCoordinator()
     {
         if (Shard.Diverted.Wants(_request))
@@ -340,7 +362,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         Shard.View, _request.RoutedKind, _request.Partition, Shard.CanServe(_request), _request.IsLocal,
         CollectionsMarshal.AsSpan(excluded));
 
-    /// <param name="next">What <see cref="NextCoordinator"/> gives.</param>
+    /// <param name="next">The result of <see cref="NextCoordinator"/>.</param>
     public void Resend(int next)
     {
         IsWaiting = false;
@@ -363,7 +385,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         }
     }
 
-    /// <summary>Nobody runs it.</summary>
+    /// <summary>Ends a request that no coordinator will run, with the last refusal or with TIMEOUT.</summary>
     public void Refuse()
     {
         if (_refusal is null || _request.MayBeApplied)
@@ -375,7 +397,10 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         End();
     }
 
-    /// <summary>Another node answers for it, after its own log: nothing here is to be waited for.</summary>
+    /// <summary>
+    /// Passes the coordinator's reply on. The coordinator has already waited for its own log, so the reply need not
+    /// wait for the local log.
+    /// </summary>
     private void RelayReply(in ForwardReply reply)
     {
         Shard.Replies.SendReady(_request, reply.Reply);

@@ -13,18 +13,19 @@ namespace Torc.Node.Replication.Operations;
 /// <code>
 /// may be applied u8 | node u16 | number u64 | first unsettled u64 | count u8 | repeated u64 ... | forward message
 /// </code>
-/// The first byte is 2 for a hedge (<see cref="Stalls.HedgedWrites"/>), and 3 for an offer.
+/// The first byte is 2 for a hedged request (<see cref="Stalls.HedgedWrites"/>), and 3 for an offer, which the receiver
+/// must either commit in one round or refuse.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
     private const int HeadBytes = 20;
     private const byte HedgeCode = 2, OfferCode = 3;
 
-    /// <param name="to">For the coordinator.</param>
-    /// <param name="operation">That waits for the answer.</param>
-    /// <param name="request">The change.</param>
-    /// <param name="firstUnsettled">The first change of the key under way.</param>
-    /// <param name="repeated">Those before it that ran twice.</param>
+    /// <param name="to">The outgoing buffer for the coordinator.</param>
+    /// <param name="operation">The ID of the operation that waits for the reply.</param>
+    /// <param name="request">The read-modify-write to forward.</param>
+    /// <param name="firstUnsettled">The ID number of the sender's oldest unanswered request on the key.</param>
+    /// <param name="repeated">The ID numbers of earlier requests that were resent, and so may still be running.</param>
     /// <param name="isOffer">See <see cref="AttemptState.IsOffer"/>.</param>
     public static void Write(
         PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
@@ -49,7 +50,7 @@ public static class IdentifiedForwardMessage
         ForwardMessage.WriteBody(body, operation, request);
     }
 
-    /// <summary>The forward message in it; empty when there is none.</summary>
+    /// <summary>Returns the embedded forward message, or an empty span if the body is truncated.</summary>
     public static ReadOnlySpan<byte> ForwardBodyOf(ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
@@ -58,7 +59,7 @@ public static class IdentifiedForwardMessage
         return reader.TakeRest();
     }
 
-    /// <summary>Fills a request; false when the bytes are not a request that this node knows how to run.</summary>
+    /// <summary>Decodes a request. Returns false if it is malformed or this node cannot run it.</summary>
     public static bool TryRead(in PeerMessage message, CommandTable table, Torc.Core.Maps.ClusterMap map, Request into)
     {
         var reader = new ByteReader(message.Body);

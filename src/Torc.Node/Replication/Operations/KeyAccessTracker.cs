@@ -14,22 +14,28 @@ internal sealed class KeyAccessTracker
 {
     private const long MicrosPerSecond = 1_000_000;
 
-    /// <summary>Of this turn, from 1 on.</summary>
+    /// <summary>
+    /// The monotonic time, in seconds, of the shard's current turn (batch of inputs). It starts at 1, because 0 means
+    /// "never accessed".
+    /// </summary>
     public uint Second { get; private set; }
 
     public void BeginTurn(Instant now) => Second = (uint)(now.MonotonicMicros / MicrosPerSecond) + 1;
 
     /// <summary>
-    /// Whether a request uses its key, as in Redis. Looking whether a key exists does not count. With CLIENT NO-TOUCH
-    /// only TOUCH does.
+    /// Returns whether a request counts as an access to its key, as in Redis. An existence check does not count, and
+    /// with CLIENT NO-TOUCH only TOUCH does.
     /// </summary>
     public static bool Counts(Request request) =>
         !request.Spec.Has(CommandFlags.Passive)
         && (request.Session is not { NoTouch: true } || request.Spec.Has(CommandTraits.AlwaysTouches));
 
-    /// <summary>About how often a request's key was used lately; null unless keys are evicted by that.</summary>
-    public static int? Lately(Shard shard, Request request) => shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
+    /// <summary>
+    /// Returns the approximate access frequency of the request's key, or null unless the eviction policy is LFU.
+    /// </summary>
+    public static int? Lately(Shard shard, Request request) =>
+        shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
 
-    /// <summary>Null for 0, which stands for never.</summary>
+    /// <summary>Returns the idle time since an access, or null if the key was never accessed (0).</summary>
     public long? SecondsSince(uint second) => second == 0 ? null : Second - second;
 }

@@ -6,7 +6,7 @@
 // key while they wait for peers, so they can overlap.
 //
 // A read may pass a holder that is not waiting for storage, provided that nothing is queued. That is safe because the
-// session keeps a connection's reads behind its own writes. Only a transaction's lock (LockOperation) always keeps
+// session keeps a connection's reads behind its own writes. Only a transaction's lock (HoldOperation) always keeps
 // readers out.
 
 using System.Runtime.InteropServices;
@@ -120,7 +120,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
             return;
         EntryOf(gateKey).Queue = queue;
         if (queue.IsPassedOn)
-            return; // a waiter ended at once, and the loop below, further up the stack, starts the next
+            return; // reentrant call: the loop below is already running, and starts the next waiter
         queue.IsPassedOn = true;
         while (HolderOf(gateKey) is null && queue.Waiters.First?.Value is { } next)
         {

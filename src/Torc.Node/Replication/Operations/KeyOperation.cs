@@ -78,8 +78,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public bool IsEnded { get; private set; } = true;
 
     /// <summary>
-    /// The disk read that fetched the local record. Later turns need it, because the record may still be on disk only.
-    /// Its buffers are reused after the turn in which the operation ends.
+    /// The disk read that fetched the local record. The operation keeps it across the shard's turns (batches of
+    /// inputs), because the record may still be on disk only. Its buffers are reused after the turn in which the
+    /// operation ends.
     /// </summary>
     public ColdRead? CompletedRead { get; private set; }
 
@@ -87,7 +88,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public bool IsPooled { get; set; }
 
     /// <summary>
-    /// Nothing will call the operation again. Storage still calls one that ended while it was parked.
+    /// Whether nothing will call the operation again. An operation that ended while it was parked is not reusable,
+    /// because storage will still resume it.
     /// </summary>
     public bool IsReusable => IsEnded && !IsParked;
 
@@ -130,7 +132,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public QuorumRule RuleOf(ConsistencyLevel level) => JointRules.Of(
         Map, ActiveActiveRules.EffectiveLevel(Map, Request.Keyspace, level), Request.Partition, Shard.View.Self);
 
-    /// <summary>What an error calls this request. The coordinator cannot tell which command a lock is for.</summary>
+    /// <summary>
+    /// The word for this request in error messages. The coordinator does not know which command a lock is for.
+    /// </summary>
     protected string RequestNoun => Request.Kind switch
     {
         CommandKind.Read => "read",
@@ -160,7 +164,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>The lowest consistency level that a client can make this request run at.</summary>
     protected virtual ConsistencyLevel LowestLevel => AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.One;
 
-    /// <summary>The node raises the consistency level of such requests, whatever the client has set.</summary>
+    /// <summary>Whether the request runs at QUORUM or above, whatever level the client has set.</summary>
     protected bool AlwaysNeedsQuorum =>
         Request.IsLinearizable || Request.Keyspace == KeyspaceSettings.SystemId || Request.Spec.Has(CommandFlags.Internal)
         || (Request.Kind != CommandKind.Read && Request.Spec.Level > 0);
@@ -228,8 +232,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     }
 
     /// <summary>
-    /// Background work, such as expiry, waits for other data centers while it holds its key. In an active-active
-    /// database it gives up early, so that the local writes behind it survive a cut that has not been detected yet.
+    /// The operation's timeout. Background work, such as expiry, waits for other data centers while it holds its key.
+    /// In an active-active database it gives up early, so that the local writes queued behind it do not time out during
+    /// a network partition that has not been detected yet.
     /// </summary>
     private int TimeoutMs =>
         Request is { Policy: KeyspacePolicy.ActiveActive, Owner: not null, HasLocalOrder: false }
@@ -360,7 +365,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         return true;
     }
 
-    /// <summary>Asks for the next turn on a key that a write batch has locked.</summary>
+    /// <summary>Reserves the key for this operation, after the write batch that has currently locked it.</summary>
     protected virtual void ClaimKey() => Shard.Commits.Writes.ProtectRunning(GateKey);
 
     /// <summary>
@@ -368,7 +373,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// </summary>
     protected bool TryRead(ColdRead? finished, out RowView row, out RecordView record)
     {
-        FindOutcome outcome = Shard.Rows.Read(RecordKey, finished, Shard.Outbox, out row, out record, out ColdRead? cold, Request.Spec.Has(CommandFlags.UpdatesRange));
+        FindOutcome outcome = Shard.Rows.Read(
+            RecordKey, finished, Shard.Outbox, out row, out record, out ColdRead? cold,
+            Request.Spec.Has(CommandFlags.UpdatesRange));
         if (row.Large is not null && Shard.Chunks.Lacks(Request, row))
         {
             Shard.Chunks.Load(RecordKey);
@@ -408,7 +415,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>Replies with TIMEOUT, because too few replicas answered.</summary>
     protected void AnswerTimeout(string what, int acknowledged, int required)
     {
-        // A rule with several sets can fail although the total is high enough.
+        // A quorum rule with several replica sets can fail although the total is high enough.
         string answers = acknowledged < required
             ? $"{acknowledged} of {required} required replicas answered in time"
             : $"{acknowledged} replicas answered in time, but not all of those that the consistency level requires";

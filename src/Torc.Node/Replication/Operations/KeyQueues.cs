@@ -5,8 +5,8 @@
 // Each reason has its own queue on a key, because requests that wait for different things may pass each other: a read
 // only needs a batch to unlock the key, while a write also waits for the transactions that have claimed it.
 //
-// A request here has no operation yet. Once it has one, it waits in the KeyGate instead, where the operation ahead of
-// it can take it along in its own write (BatchedUpdates).
+// A request here has no operation yet. Once it has an operation, it waits in the KeyGate instead, where it can be
+// batched into the write of the operation ahead (BatchedUpdates).
 
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
@@ -41,7 +41,8 @@ internal sealed class KeyQueues(Shard shard)
 
     private static readonly WaitReason[] Reasons = Enum.GetValues<WaitReason>();
 
-    private readonly Dictionary<(ulong GateKey, WaitReason Reason), Queue<Waiter>> _queues = []; // none is empty
+    // contains no empty queues
+    private readonly Dictionary<(ulong GateKey, WaitReason Reason), Queue<Waiter>> _queues = [];
 
     public bool IsEmpty => _queues.Count == 0;
 
@@ -93,7 +94,10 @@ internal sealed class KeyQueues(Shard shard)
         }
     }
 
-    /// <summary>Refuses the requests that have waited for too long. A proposal has a deadline of its own.</summary>
+    /// <summary>
+    /// Refuses the requests that have timed out. Those behind a proposal are exempt, because the proposal has its own
+    /// timeout.
+    /// </summary>
     public void OnTick()
     {
         if (IsEmpty)

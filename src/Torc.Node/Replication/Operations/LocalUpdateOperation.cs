@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Operations;
 /// <summary>
 /// The weaker read-modify-write that <see cref="RequestDispatcher"/> uses when <see cref="ReadModifyWriteOperation"/>
 /// does not apply, chiefly at the consistency levels of one data center and in clusters below level 4. It holds the
-/// key, reads at quorum, runs the handler and writes, all without promises.
+/// key, reads at quorum, runs the handler and writes, all without Paxos promises.
 /// </summary>
 /// <remarks>
 /// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
@@ -18,7 +18,9 @@ namespace Torc.Node.Replication.Operations;
 /// </remarks>
 internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation(shard)
 {
-    /// <summary>The majority is one of the data centre only when the write is local, too.</summary>
+    /// <summary>
+    /// The read needs a quorum, which is limited to this data center only if the write's level is also local.
+    /// </summary>
     protected override ConsistencyLevel ReadLevel => Levels.AtLeastQuorum(Request.WriteLevel);
 
     protected override WriteRoute Route => WriteRoute.LocalUpdate;
@@ -54,7 +56,9 @@ internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// A row in parts merges with nothing: it is changed in one order in all data centres, as collections are.
+    /// Upgrades the update of a chunked row to an atomic read-modify-write. Chunked rows cannot be merged, so their
+    /// updates, like those of collections, need one order across all data centers. Returns true if this operation has
+    /// ended.
     /// </summary>
     private bool TryPassOn(in RowView row)
     {
@@ -74,9 +78,10 @@ internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation
 
     protected override void OnReadLost(int required) => AnswerTimeout("write", 0, required);
 
-    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer) => throw new InvariantException("a change without a name was found by it");
+    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
+        throw new InvariantException("an update without a request ID was reported as applied");
 
-    /// <summary>Another change of the key has the word: this one begins again with the next tick.</summary>
+    /// <summary>Restarts on the next tick, because another update of the key has preempted this one.</summary>
     public override void OnPreempted(Version promised)
     {
         EndReading();

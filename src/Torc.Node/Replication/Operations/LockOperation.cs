@@ -18,10 +18,11 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Operations;
 
 /// <summary>
-/// Locks one key, at its coordinator, for a transaction or script that runs elsewhere (<see cref="LockCommands"/>). It
-/// is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the row with a quorum's promise and
-/// returns it, and the transaction's commit is the write. Until then, this coordinator lets nothing else read or write
-/// the key. A write through another coordinator preempts the promise.
+/// A hold: the lock that a transaction or script, running elsewhere, takes on one key at the key's coordinator
+/// (<see cref="LockCommands"/>). It is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the
+/// row from a quorum, whose replicas promise to reject older writes, and returns it. The transaction's commit is the
+/// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
+/// preempts the promise.
 /// </summary>
 internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shard)
 {
@@ -35,38 +36,39 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private Version _version, _stamp;
     private AwaitedRow _awaited;
     private long _renewsAllMicros;
-    private long _sinceMicros; // when it was requested, and later when it was granted or extended
+    private long _sinceMicros; // when the hold was requested, and later when it was granted or extended
     private ushort _origin;
     private State _state;
     private bool _isOfPeer, _isAwaiting;
-    private bool _isLarge; // the row that was read is the one here, and only its summary is kept
-    private RequestId _sought; // see LockCommands.AddSoughtRequest
-    private byte[]? _soughtReply; // from a replica whose row no longer has it
-    private Request? _confirming; // asks whether the hold still counts
+    private bool _isLarge; // the row is large and stored locally, so only its header is copied
+    private RequestId _sought; // the ID of a request that the transaction checks for an earlier attempt
+    private byte[]? _soughtReply; // that request's reply, from a replica whose row no longer records it
+    private Request? _confirming; // the pending request to confirm that the hold is still valid
 
     internal override bool CanBatch => false;
 
     private enum State
     {
-        /// <summary>It queues for the key, or reads.</summary>
+        /// <summary>The operation is queued for the key, or is reading the row.</summary>
         Acquiring,
 
-        /// <summary>The key has nothing for its client, who waits.</summary>
+        /// <summary>A blocked client (BLPOP, for example) waits for the key to receive data.</summary>
         Waiting,
 
-        /// <summary>The key is held, and its row was answered.</summary>
+        /// <summary>The key is held, and its row has been sent to the transaction.</summary>
         Locked,
 
-        /// <summary>The unit's change is under way.</summary>
+        /// <summary>The transaction's write of this key is being committed.</summary>
         Committing,
 
         /// <summary>
-        /// The same, together with its changes of other keys: <see cref="CommitBatchOperation"/> ends the hold.
+        /// The key is being committed in a write batch with other keys. <see cref="CommitBatchOperation"/> ends the
+        /// hold.
         /// </summary>
         InBatch,
     }
 
-    /// <summary>Names it for its unit.</summary>
+    /// <summary>The ID by which the transaction refers to this hold.</summary>
     public ulong LockId { get; private set; }
 
     /// <summary>Whether a queued hold is that of a blocked client whose key has received data.</summary>
@@ -76,12 +78,18 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override bool BlocksReaders => true;
 
-    /// <summary>Its unit may be waiting for another key. Once that has changed this one, it ends by itself.</summary>
+    /// <summary>
+    /// Whether the transaction may still be waiting for another key. Once it is committing, the hold ends without
+    /// further waits.
+    /// </summary>
     public bool MayWaitForOthers => _state is not (State.Committing or State.InBatch);
 
     protected override bool IsUnstarted => _state == State.Acquiring;
 
-    /// <summary>The ID that the transaction seeks, or that of a hold that a part of this shard asked for.</summary>
+    /// <summary>
+    /// The request ID that the transaction checks for an earlier attempt, or else the hold request's own ID, which
+    /// batch recovery sets.
+    /// </summary>
     protected override RequestId PromiseRequestId =>
         _sought.IsNone || _soughtReply is not null ? Request.RequestId : _sought;
 
@@ -98,12 +106,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         }
     }
 
-    /// <summary>What the key holds.</summary>
+    /// <summary>The key's value, in the form that is sent to the transaction.</summary>
     public LockedValue Value => _isLarge ? LockedValue.Unchanged(Row, Shard.Now.WallMs) : LockedValue.Of(Row, Shard.Now.WallMs);
 
     /// <summary>
-    /// Changes a key that is held. False: it is not, but some run of the change may have been made, and it has to be
-    /// run as any other.
+    /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,
+    /// in which case the caller must run the request as an ordinary read-modify-write.
     /// </summary>
     public static bool TryCommit(Shard shard, Request request)
     {
@@ -115,11 +123,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         }
         if (request.MayBeApplied)
             return false;
-        shard.Replies.Send(request, "$-1\r\n"u8, refused: false); // others may have changed what the unit saw
+        // Other writers may have changed the row that the transaction read.
+        shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
         return true;
     }
 
-    /// <summary>It changes a key that is held for it here.</summary>
+    /// <summary>Returns whether the request commits a key that this shard holds for it.</summary>
     public static bool IsLockedFor(Shard shard, Request request) =>
         CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
 
@@ -131,7 +140,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
     }
 
-    /// <summary>See <see cref="RemoteRunCommand"/>.</summary>
+    /// <summary>Runs one of the transaction's commands on the held row. See <see cref="RemoteRunCommand"/>.</summary>
     public static void Try(Shard shard, Request request, PageFaults faults = default)
     {
         ByteWriter reply = shard.Replies.Begin(request);
@@ -169,11 +178,11 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
-    /// <summary>The hold of a number, if it holds the key.</summary>
+    /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
     public static LockOperation? Find(Shard shard, ulong gateKey, ulong hold) =>
         shard.Gate.HolderOf(gateKey) is LockOperation { _state: State.Locked } held && held.LockId == hold ? held : null;
 
-    /// <summary>Why the copies cannot take a set of changes now; null when they can.</summary>
+    /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
     public string? RefusalOf(Request set)
     {
         Request.WriteLevel = set.WriteLevel;
@@ -183,12 +192,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         return isFull ? ErrorOf(Shard.IsPersistent ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
 
-    /// <summary>
-    /// What the copies are to have of the key when a unit has made something of it. From now on a set of changes has
-    /// the hold.
-    /// </summary>
-    /// <param name="set">Changes the key together with others.</param>
-    /// <param name="value">None: the key is deleted.</param>
+    /// <summary>Builds this key's entry for a write batch, and transfers the hold to that batch.</summary>
+    /// <param name="set">The request that commits the batch.</param>
+    /// <param name="value">The new value. A value of kind None deletes the key.</param>
     public BatchEntry Join(Request set, in LockedValue value)
     {
         _state = State.InBatch;
@@ -202,32 +208,33 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         var row = new ByteWriter(Delta.Length + 64);
         WriteWithRequestIds(Row, _stamp, isNew: true, row);
         var part = new BatchEntry(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
-        return _isLarge ? part : part.WithFullRow(Row); // other copies may have told of that row, and this one may lack it
+        // Send the full row, because the base may have come from other replicas and be missing here.
+        return _isLarge ? part : part.WithFullRow(Row);
     }
 
-    /// <summary>The set of changes is over, or waits elsewhere.</summary>
+    /// <summary>Ends the hold after its write batch has finished or has been left to recovery.</summary>
     public void EndBatch()
     {
         End();
         Shard.Pool.Return(this);
     }
 
-    /// <summary>Ends the hold without a change.</summary>
+    /// <summary>Ends the hold without a write.</summary>
     public void Unlock()
     {
         GiveUp();
         Shard.Pool.Return(this);
     }
 
-    /// <summary>Among those that wait for one key.</summary>
+    /// <summary>Returns whether this blocked client began to wait before another client on the same key.</summary>
     public bool CameBefore(LockOperation other) => _awaited.SinceMs < other._awaited.SinceMs;
 
-    /// <summary>There may be something for it now.</summary>
+    /// <summary>Wakes a blocked client because its key may now have data.</summary>
     public void Wake(KeyGate.Entry entry)
     {
         _state = State.Acquiring;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
-        _claim.Make(Request); // or a client that has not waited could take the element on another replica
+        _claim.Make(Request); // otherwise a newer client could take the element on another replica
         if (entry == KeyGate.Entry.Entered)
             Start();
     }
@@ -255,7 +262,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
             _isAwaiting = true;
-            Shard.Awaited.Add(GateKey); // what comes from now on is heard of
+            Shard.Awaited.Add(GateKey); // register before reading, so that no later write is missed
         }
         if (_claim.MustYield(Request, LockId))
             Park(null);
@@ -303,7 +310,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        // An outbox is sent whole, so that the transaction can append to it without another round.
+        // A change feed's outbox row is sent in full, so that the transaction can append to it without another round
+        // trip.
         _isLarge = row is { Large: not null, IsLoaded: true } && asked.Keyspace != FeedKeys.OutboxKeyspace;
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
@@ -315,13 +323,13 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
         bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
-        // A row that may be an incomplete write could have to be written again, which takes its value.
+        // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = LockCommands.IsNoValue(asked) && isAgreed && Request.Policy == KeyspacePolicy.Lww
             && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
         _version = omitsValue
             ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
-        // The transaction reports to the key's feeds what has expired, so it needs that too.
+        // The transaction reports expired data to the key's change feeds, so it must receive that data too.
         bool isCovered = Map.Feeds.Covers(asked.Keyspace, asked.Key), hasEnded = row.HasEnded(Shard.Now.WallMs);
         byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeEnded(Shard, row)]) : null;
         LockedValue value = hasEnded ? LockedValue.Expired
@@ -343,8 +351,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>
-    /// The record of the sought request if the row has lost it, for example with a collected tombstone. A tagged record
-    /// is from before the feed, and may be of an attempt that was never committed, so its reply is left out.
+    /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
+    /// tombstone. A record tagged with an attempt's version predates the key's change feed, and that attempt may never
+    /// have committed, so its reply is omitted.
     /// </summary>
     private byte[] RecordOfSought(in RowView row)
     {
@@ -355,7 +364,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         return AppliedRequests.Encode(_sought, Shard.Now.WallMs, isCommitted ? recorded : []);
     }
 
-    /// <summary>Lets the key go until there is something on it.</summary>
+    /// <summary>Releases the key and blocks until it receives data.</summary>
     private void Wait()
     {
         _state = State.Waiting;
@@ -409,10 +418,10 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>
-    /// Whether this request waits for another transaction although the order of holds may not protect it. A blocked
-    /// client can get ahead of a request that must not wait. Two transactions can also get the keys of one partition in
-    /// opposite orders when their requests are rerouted, and nodes of earlier releases use another order altogether.
-    /// The patience varies with the lock ID, so that one side of a deadlock gives up before the other.
+    /// Returns whether this request may be in a deadlock that lock ordering does not prevent. A blocked client can get
+    /// ahead of a request that must not wait. Two transactions can also get the keys of one partition in opposite
+    /// orders when their requests are rerouted, and nodes of earlier releases use another order altogether. The timeout
+    /// varies with the lock ID, so that one side of a deadlock gives up before the other.
     /// </summary>
     private bool MayBeDeadlocked()
     {
@@ -426,7 +435,10 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             || ((lockId & (HoldClaim.HoldsOthers | HoldClaim.AsksForOthers)) != 0 && waitedMicros > patienceMicros);
     }
 
-    /// <summary>A lock that nothing waits for stays, because its node may only be busy with a long script.</summary>
+    /// <summary>
+    /// Returns whether the hold should end because its client's node has stalled. A granted hold without waiters stays,
+    /// because that node may only be busy with a long script.
+    /// </summary>
     private bool BlocksOthersForStalledNode() => _state switch
     {
         State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
@@ -438,7 +450,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     public override void OnTimeout()
     {
         if (_state is State.Waiting or State.Locked)
-            GiveUp(); // of one that holds the key: its node is cut off, or the unit takes too long
+            GiveUp(); // if the key is held, the client's node is unreachable or the transaction is too slow
         else if (_state == State.Committing)
             base.OnTimeout();
         else
@@ -452,7 +464,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             Shard.Awaited.Remove(GateKey);
     }
 
-    /// <summary>Ends without a change. What is there is for the next one who waits for it.</summary>
+    /// <summary>Ends the hold without a write, and lets the next blocked client check the key for data.</summary>
     private void GiveUp()
     {
         _claim.Withdraw();
@@ -468,8 +480,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>
-    /// Another node may take itself for the coordinator, when this one comes or goes, and have changed the key. A
-    /// quorum tells: who changes a key has to have a newer promise of one.
+    /// Extends the hold, and confirms with a quorum that it is still valid. While this node is coming up or going down,
+    /// another node may act as the coordinator and write the key. That needs a newer promise from a quorum, so a quorum
+    /// read detects it.
     /// </summary>
     private void Confirm(Request request)
     {
@@ -556,7 +569,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             base.OnPreempted(_stamp);
     }
 
-    /// <summary>All of the row that was read. False: it was a large one, which is not here any more.</summary>
+    /// <summary>
+    /// Gets the full row that the hold read. Returns false if it is a large row that has since changed or left memory.
+    /// </summary>
     private bool TryReadLocked(out RowView row)
     {
         row = Row;

@@ -50,13 +50,17 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     public static bool TryApply(Shard shard, Request request)
     {
-        if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1 || shard.View.Map!.IsPending(request.Partition) || !shard.IsInSync(request.Partition) || !shard.View.ClockIsTrusted)
+        if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1
+            || shard.View.Map!.IsPending(request.Partition) || !shard.IsInSync(request.Partition)
+            || !shard.View.ClockIsTrusted)
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
         int replyStart = reply.Length;
         var context = new WriteContext(shard, request, WriteMode.OnlyReplica, shard.Now, shard.Delta, reply);
-        FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _, request.Spec.Has(CommandFlags.UpdatesRange));
+        FindOutcome found = shard.Rows.Read(
+            key, null, shard.Outbox, out context.Found, out RecordView record, out _,
+            request.Spec.Has(CommandFlags.UpdatesRange));
         if (found is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
         Version stamp = shard.Clock.Stamp(shard.Now, context.Row.MaxVersion);
@@ -67,7 +71,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         if (result.IsChanged)
         {
             shard.Rows.Author = request.Author;
-            // Commands that Redis allows when memory is full may use the reserve.
+            // Commands that Redis allows when memory is full may use the memory reserve.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
                 ? shard.Rows.Apply(key, result.Delta, context.Row, record.Place, shard.Outbox)
                 : shard.Rows.ApplyReplicated(key, result.Delta, context.Row, record.Place, shard.Outbox);
@@ -258,7 +262,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     protected void Change(in RowView row) => Change(row, isLocal: false, default);
 
-    /// <summary>Runs the handler on the local row, which was just read from the given place.</summary>
+    /// <summary>Runs the handler on the local row, which was just read from the given position in the store.</summary>
     protected void ChangeHere(in RowView row, in RecordPlace place) => Change(row, isLocal: true, place);
 
     private void Change(in RowView row, bool isLocal, in RecordPlace place)
@@ -318,7 +322,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Send(result.Version, _delta, applied, last: default);
     }
 
-    /// <summary>Ends the operation if a feed has begun to cover its key since it started.</summary>
+    /// <summary>
+    /// Ends the operation if a change feed has begun to cover its key, because the write must then run as a
+    /// transaction.
+    /// </summary>
     private bool TryLeaveForFeed()
     {
         if (!Shard.Diverted.MustDivert(Request))
@@ -431,7 +438,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
     }
 
-    /// <summary>See <see cref="WriteContext.CountsAbove"/>.</summary>
+    /// <summary>
+    /// Nonzero if other coordinators may increment the key concurrently, so that a counter stores this node's
+    /// increments instead of the sum. See <see cref="WriteContext.CountsAbove"/>.
+    /// </summary>
     protected virtual ulong CountsAbove => 0;
 
     /// <summary>The consistency level that the write phase must meet.</summary>

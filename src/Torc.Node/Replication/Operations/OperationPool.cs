@@ -30,7 +30,8 @@ internal sealed class OperationPool(Shard shard)
 
     public LocalUpdateOperation TakeLocalUpdate() => _localUpdates.TryPop(out LocalUpdateOperation? free) ? free : new LocalUpdateOperation(shard);
 
-    public ReadModifyWriteOperation TakeReadModifyWrite() => _readModifyWrites.TryPop(out ReadModifyWriteOperation? free) ? free : new ReadModifyWriteOperation(shard);
+    public ReadModifyWriteOperation TakeReadModifyWrite() =>
+        _readModifyWrites.TryPop(out ReadModifyWriteOperation? free) ? free : new ReadModifyWriteOperation(shard);
 
     public OneRoundOperation TakeOneRound()
     {
@@ -45,7 +46,9 @@ internal sealed class OperationPool(Shard shard)
 
     public ForwardOperation TakeForward() => _forwards.TryPop(out ForwardOperation? free) ? free : new(shard);
 
-    /// <summary>Like <see cref="Return"/>, but also takes a forward. Call it once after a peer's answer.</summary>
+    /// <summary>
+    /// Like <see cref="Return"/>, but also accepts a <see cref="ForwardOperation"/>. Call it once after a peer's reply.
+    /// </summary>
     public void ReturnAnswered(Operation? operation)
     {
         if (operation is not ForwardOperation forward)
@@ -59,7 +62,7 @@ internal sealed class OperationPool(Shard shard)
         }
     }
 
-    /// <summary>Keeps an operation if it ended; anything else is left alone. Safe to call again.</summary>
+    /// <summary>Returns an operation to the pool if it has ended, and otherwise does nothing. Idempotent.</summary>
     public void Return(Operation? operation)
     {
         if (operation is not KeyOperation { IsReusable: true, IsPooled: false } ended)
@@ -80,7 +83,7 @@ internal sealed class OperationPool(Shard shard)
                 _localUpdates.Push(modify);
                 break;
             case SupersededWriteOperation:
-                break; // rare
+                break; // too rare to pool
             case LockOperation hold:
                 if (_locks.Count < FreeMax)
                     _locks.Push(hold);

@@ -9,7 +9,8 @@ namespace Torc.Node.Replication.Operations;
 /// </summary>
 /// <remarks>
 /// Two nodes exchange messages for each partition of which one is the first replica and the other is a replica, so both
-/// of them count the same. The grades are coarse, so that peers with about the same traffic share the reads evenly.
+/// nodes compute the same count. The grades are coarse, so that peers with about the same traffic share the reads
+/// evenly.
 /// <para>
 /// In a cluster with fewer than twice as many nodes as replicas, all grades are equal. Its nodes have few peers anyway,
 /// and a small change of weight would shift most reads from one node to another.
@@ -20,9 +21,9 @@ internal sealed class PeerAffinities
     public const int GradeMax = 4;
 
     private ClusterMap? _map;
-    private int[] _grades = []; // by place in the map
+    private int[] _grades = []; // indexed like the map's list of nodes
 
-    /// <summary>From 0 to <see cref="GradeMax"/>, which is the grade of the busiest link.</summary>
+    /// <summary>Returns a peer's grade, from 0 to <see cref="GradeMax"/> for the busiest link.</summary>
     public int GradeOf(ClusterMap map, ushort self, ushort peer)
     {
         if (map != _map)
@@ -33,7 +34,10 @@ internal sealed class PeerAffinities
         return map.PlaceOf(peer) is >= 0 and int place ? _grades[place] : 0;
     }
 
-    /// <summary>The lowest rank is asked first. The top byte is the affinity, and the rest breaks ties.</summary>
+    /// <summary>
+    /// Returns a peer's rank; the lowest rank is asked first. The top byte is the affinity, and the rest is a hash that
+    /// breaks ties.
+    /// </summary>
     public ulong RankOf(ClusterView view, ushort peer, ulong turn) =>
         ((ulong)(GradeMax - GradeOf(view.Map!, view.Self, peer)) << 56) | (StableHash.Combine(turn, peer) >> 8);
 

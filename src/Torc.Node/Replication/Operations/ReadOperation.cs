@@ -22,8 +22,9 @@ namespace Torc.Node.Replication.Operations;
 /// continues as a <see cref="ReadModifyWriteOperation"/>.
 /// </summary>
 /// <remarks>
-/// Reads of one key that start in the same turn and find the same local row share one quorum read. That is safe because
-/// the first read's messages leave only after the turn, so they are no older than the other reads.
+/// Reads of one key that start in the same turn (one batch of the shard's inputs) and find the same local row share one
+/// quorum read. That is safe because the first read's messages are sent only after the turn, when all of the reads have
+/// started.
 /// </remarks>
 internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 {
@@ -222,7 +223,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     public void OnValueOutOfReach() => RefuseAll(ValueOutOfReachError);
 
-    public void OnAlreadyApplied(ReadOnlySpan<byte> answer) => throw new InvariantException("a read was taken for a change");
+    public void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
+        throw new InvariantException("a plain read was reported as an applied write");
 
     /// <summary>
     /// A read-modify-write is in progress, and normally ends by the next tick, so the read waits and retries. If that

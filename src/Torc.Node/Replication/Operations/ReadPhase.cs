@@ -25,7 +25,8 @@ internal interface IReadPhaseOwner
     void OnAlreadyApplied(ReadOnlySpan<byte> answer);
 
     /// <summary>
-    /// A replica has promised a newer timestamp (<see cref="Promises"/>), and so refuses this read's promise or repair.
+    /// A replica has promised, as in Paxos, to reject writes below a newer timestamp (<see cref="Promises"/>), and so
+    /// refuses this read's promise request or repair.
     /// </summary>
     void OnPreempted(Version promised);
 }
@@ -52,7 +53,9 @@ internal interface IReadPhaseOwner
 /// </remarks>
 internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 {
-    /// <summary>A read that waits for a silent replica speculates this many times sooner.</summary>
+    /// <summary>
+    /// When a replica is known to be late, the delay before a speculative read is divided by this factor.
+    /// </summary>
     public const int EarlySpeculationFactor = 10;
 
     private readonly QuorumRead _quorum = new();
@@ -104,7 +107,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <param name="rule">The quorum to reach.</param>
     /// <param name="promise">The timestamp that replicas must promise, or none for a plain read.</param>
     /// <param name="change">The request ID, unless no other attempt can have been applied.</param>
-    /// <param name="mindsFlush">See <see cref="ReadMessage.MindsFlush"/>.</param>
+    /// <param name="mindsFlush">
+    /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
+    /// </param>
     public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId change = default, bool mindsFlush = false)
     {
         _promise = promise;
@@ -257,8 +262,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         operation.Request.HasLocalOrder && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
 
     /// <summary>
-    /// A repair that meets a promise normally makes the read rewrite the row, which a full disk refuses. So such a
-    /// replica counts as one that has no space for the repair, as long as the others could still form a quorum.
+    /// Returns whether a replica has a full disk and the others can form a quorum without it. A repair that a promise
+    /// rejects normally makes the read rewrite the row, but a full disk would refuse that rewrite, so such a replica is
+    /// skipped instead.
     /// </summary>
     private bool IsFullAndDispensable(int replica)
     {
@@ -369,7 +375,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     public ReplicaSet Unusable => _quorum.Unusable;
 
     /// <summary>
-    /// Whether to ask another replica: an answer is lacking, or a replica that can take the merged row.
+    /// Whether another replica could help, because the read still needs an answer or an acknowledged repair.
     /// </summary>
     private bool MayAskAnother => _quorum.Decision is ReadDecision.Waiting or ReadDecision.Repair;
 
@@ -389,8 +395,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>
     /// Asks the nearest in-sync replica that has not been asked, preferring sets that are short of their quorum. Among
-    /// equally near nodes, it prefers those that this node talks to most. All reads of a turn break a tie in the same
-    /// way so that they share a frame, and that choice varies from turn to turn.
+    /// equally near nodes, it prefers those that this node talks to most. All reads in one turn (batch of inputs) break
+    /// ties in the same way so that they share a network frame, and that choice varies from turn to turn.
     /// </summary>
     private bool AskAnother()
     {
@@ -441,7 +447,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (_promise.IsNone)
             ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _watermarks);
         else
-            PromiseMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _requestId, _checksFlush, _watermarks);
+            PromiseMessage.Write(
+                to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _requestId,
+                _checksFlush, _watermarks);
     }
 
     private void Decide()

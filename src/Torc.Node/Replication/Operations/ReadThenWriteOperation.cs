@@ -23,34 +23,39 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     internal UpdatePhase Phase { get; set; }
 
     /// <summary>
-    /// A majority at least, and no fewer than the change is to be on. A majority need not have heard of what one data
-    /// centre deleted alone: an APPEND at ALL would bring that back, or be lost with it.
+    /// The level of the read: at least a quorum, and no lower than the write level. A quorum may have missed a delete
+    /// that was local to one data center, and an APPEND at ALL would then resurrect the value or be lost with it.
     /// </summary>
     protected abstract ConsistencyLevel ReadLevel { get; }
 
     protected override bool HasLocalQuorums => Levels.IsLocal(ReadLevel) && Levels.IsLocal(EffectiveWriteLevel);
 
-    /// <summary>No failure proves that nothing was applied.</summary>
+    /// <summary>Whether an attempt may have been applied, so that a failure cannot be reported as a refusal.</summary>
     protected virtual bool MayBeApplied => WasSent;
 
     /// <summary>
-    /// No other node can have run it and been answered: then its name might be gone from this row, and only others
-    /// would know.
+    /// Whether the request is too recent for another node to have completed it. Otherwise its ID might already be gone
+    /// from the local row, and only other replicas would know that it was applied.
     /// </summary>
     internal bool IsFresh => Request.RequestId.HasTime
         && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
         && !MayHaveSeenHedge;
 
-    /// <summary>The rows of this shard may come after a hedge of the request that another coordinator ran.</summary>
+    /// <summary>
+    /// Whether this shard's rows may be newer than a hedged (duplicate) attempt of the request at another coordinator.
+    /// </summary>
     private bool MayHaveSeenHedge => Request.Session is null && Map.Level >= ClusterLevel.StallDetection
         && Shard.Clock.Latest >= HedgedWrites.MinVersionOf(Request.RequestId).Stamp;
 
     /// <summary>
-    /// A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.
+    /// Whether a FLUSHDB has run since the request began. The flush would have erased all evidence of an earlier
+    /// attempt.
     /// </summary>
     internal bool WasFlushed => ChecksFlush && Shard.FlushWatermarks.IsAbove(Request.Keyspace, Request.Partition, Request.RequestId);
 
-    /// <summary>Other copies are asked about that, too: this one may have missed the FLUSHDB.</summary>
+    /// <summary>
+    /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.
+    /// </summary>
     internal bool ChecksFlush => (Request.Session is null || !IsFresh) && Request.RequestId.HasTime;
 
     protected override void Reset()
@@ -97,7 +102,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
 
     public override void OnTimeout()
     {
-        // Nothing of this command was sent while it still reads for the first time.
+        // During the first read, no write has been sent yet.
         if (Phase == UpdatePhase.Reading && !WasSent)
             AnswerTimeout(ReadPhaseNoun, Reading.Answered, Reading.Required);
         else
@@ -108,7 +113,10 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     {
         Phase = UpdatePhase.Local;
         Shard.Operations.Renew(this);
-        if (row.IsChunked && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView here, out _) == Torc.Storage.FindOutcome.Found && here.Digest == row.Digest)
+        if (row.IsChunked
+            && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView here, out _)
+            == Torc.Storage.FindOutcome.Found
+            && here.Digest == row.Digest)
             OnRead(here);
         else if (!Reading.LacksElements)
             OnRead(row);
@@ -118,7 +126,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
             OnPreempted(large.MaxVersion);
     }
 
-    /// <summary>The row that the change is to be made on. The view is valid during the call.</summary>
+    /// <summary>Called with the row that the update applies to. The view is valid only during the call.</summary>
     protected abstract void OnRead(in RowView row);
 
     public virtual void OnReadFailed(int required)
@@ -132,7 +140,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     protected override ConsistencyLevel LowestLevel =>
         AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.LocalQuorum;
 
-    /// <summary>Without a majority it is the read that cannot run, so no write level would help.</summary>
+    /// <summary>Blames the read if there is no majority, because a lower write level would not help then.</summary>
     protected override string UnavailableError() => RuleOf(LowestLevel).IsMetBy(InSyncReplicas)
         ? base.UnavailableError()
         : QuorumError($"the {ReadPhaseNoun}", ReadLevel);
@@ -147,7 +155,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
             Refuse(ValueOutOfReachError);
     }
 
-    /// <summary>Some attempt may have been made, and what became of it cannot be read now.</summary>
+    /// <summary>Called when the read fails although an earlier attempt may have been applied.</summary>
     protected abstract void OnReadLost(int required);
 
     public abstract void OnAlreadyApplied(ReadOnlySpan<byte> answer);

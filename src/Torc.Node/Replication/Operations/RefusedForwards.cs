@@ -14,14 +14,14 @@ namespace Torc.Node.Replication.Operations;
 /// <para>
 /// A session lets writes of a key overlap as long as it expects one coordinator for them
 /// (<see cref="Clients.Sessions.KeyOrder"/>). A write that goes to another node after all is rerouted. Later writes of
-/// its line could overtake it at the expected coordinator, so they wait here too.
+/// its sequence could overtake it at the expected coordinator, so they wait here too.
 /// </para>
 /// </remarks>
 internal sealed class RefusedForwards(Shard shard)
 {
-    private readonly List<ForwardOperation> _waiting = []; // by number
+    private readonly List<ForwardOperation> _waiting = []; // sorted by operation number
     private readonly Dictionary<ForwardLine, int> _reroutedCounts = [];
-    private Request? _resumed; // first in its line, also if it is routed again at once
+    private Request? _resumed; // the request being resent, which stays first in its sequence if it is routed again
 
     /// <summary>No request is being rerouted.</summary>
     public bool IsEmpty => _reroutedCounts.Count == 0;
@@ -36,7 +36,7 @@ internal sealed class RefusedForwards(Shard shard)
         return _reroutedCounts.ContainsKey(line) || (!isExpected && shard.Operations.IsForwarding(line));
     }
 
-    /// <summary>Adds to the number of rerouted writes in a line, or subtracts from it.</summary>
+    /// <summary>Adjusts the number of rerouted writes in a sequence.</summary>
     public void CountRerouted(in ForwardLine line, int change)
     {
         int count = _reroutedCounts.GetValueOrDefault(line) + change;
@@ -47,8 +47,8 @@ internal sealed class RefusedForwards(Shard shard)
     }
 
     /// <summary>
-    /// A request was answered. True: the answer is not to be passed on, since the request is to be offered elsewhere,
-    /// or again, later.
+    /// Handles a coordinator's reply. Returns true if the request will be resent, in which case the reply must not be
+    /// passed to the client.
     /// </summary>
     public bool Defer(ForwardOperation answered, in ForwardReply reply)
     {
@@ -61,20 +61,27 @@ internal sealed class RefusedForwards(Shard shard)
             return false;
         if (answered.ChangesNothing)
         {
-            Add(answered, default); // it did not see what is in front of it
+            Add(answered, default); // retry the read, because it overtook an earlier request
             return true;
         }
         RefuseBefore(answered);
         return false;
     }
 
-    /// <summary>A change whose coordinator vanished, or one that was not sent because it could overtake.</summary>
+    /// <summary>
+    /// Defers a write whose coordinator has failed, or that was not sent because it could overtake an earlier write.
+    /// </summary>
     public void Defer(ForwardOperation unanswered) => Add(unanswered, default);
 
-    /// <summary>A request that no replica can coordinate now, and its error if that does not change.</summary>
+    /// <summary>
+    /// Defers a request that no replica can coordinate now, with the error to return if none becomes available.
+    /// </summary>
     public void Defer(ForwardOperation unsent, byte[] refusal) => Add(unsent, refusal);
 
-    /// <summary>A change was run, or may have been: what was refused before it would come too late.</summary>
+    /// <summary>
+    /// Fails the waiting requests that precede a write which has or may have run, because resending them would reorder
+    /// the sequence.
+    /// </summary>
     public void RefuseBefore(ForwardOperation change)
     {
         if (_waiting.Count == 0)
@@ -86,7 +93,7 @@ internal sealed class RefusedForwards(Shard shard)
         }
     }
 
-    /// <summary>One of the line is not under way any more, or waits: those that wait go on when none is.</summary>
+    /// <summary>Resends the waiting requests of a sequence, in order, once none of its requests is in flight.</summary>
     public void Resume(in ForwardLine line)
     {
         if (!HasWaiting(line) || shard.Operations.IsForwarding(line))
@@ -104,7 +111,7 @@ internal sealed class RefusedForwards(Shard shard)
             if (next == Router.None && waiting.TryWaitForMove())
                 return;
             if (target is not null && next != target && shard.Operations.IsForwarding(line))
-                return; // one that would go to another node waits until those in front of it are answered
+                return; // a request for another node waits until those ahead of it are answered
             target = next;
             _waiting.RemoveAt(index);
             _resumed = waiting.Subject;

@@ -20,10 +20,12 @@ namespace Torc.Node.Replication.Operations;
 
 internal sealed class Relays(Shard shard)
 {
-    /// <summary>Bytes of writes that are remembered in a shard; beyond it writes go to each replica directly.</summary>
+    /// <summary>
+    /// The maximum size of the writes that a shard remembers. Further writes go to each replica directly.
+    /// </summary>
     private const long BytesMax = 16L << 20;
 
-    /// <summary>A relay through which somebody was not reached is not used for this long.</summary>
+    /// <summary>How long a relay is avoided after it has failed to reach a replica.</summary>
     private const int BackoffMs = 5_000;
 
     private const int FreeMax = 1_024;
@@ -39,15 +41,18 @@ internal sealed class Relays(Shard shard)
     public bool IsEmpty => _inOrder.Count == 0;
 
     /// <summary>
-    /// Whether writes are relayed by this map: it has several data centres and all its members know how.
+    /// Returns whether to relay writes. The cluster must have several data centers, and all of its nodes must support
+    /// relaying.
     /// </summary>
     public bool IsUsed(ClusterMap map) => map.DataCentreCount > 1 && map.Level >= ClusterLevel.RelayedWrites && shard.Options.RelaysWrites && _bytes < BytesMax;
 
-    /// <summary>Sends a write to replicas in other data centres, all of them up: once to each data centre.</summary>
-    /// <param name="operation">That counts the answers.</param>
-    /// <param name="remote">By index in the operation's replicas.</param>
-    /// <param name="version">Of the delta.</param>
-    /// <param name="delta">Is copied.</param>
+    /// <summary>
+    /// Sends a write to replicas in other data centers, once per data center. All of these replicas must be up.
+    /// </summary>
+    /// <param name="operation">The operation that counts the replies.</param>
+    /// <param name="remote">The remote replicas, as indexes into the operation's replicas.</param>
+    /// <param name="version">The delta's version.</param>
+    /// <param name="delta">The encoded write, which this method copies.</param>
     public void Send(KeyOperation operation, ReplicaSet remote, Version version, ReadOnlySpan<byte> delta)
     {
         ReadOnlySpan<ushort> replicas = operation.Replicas;
@@ -89,7 +94,7 @@ internal sealed class Relays(Shard shard)
         return false;
     }
 
-    /// <summary>A replica has answered: it needs nothing any more.</summary>
+    /// <summary>Records a replica's reply, so that the write is not resent to it.</summary>
     public void Answered(ulong operation, ushort node)
     {
         if (!_byOperation.TryGetValue(operation, out Relayed? relayed))
@@ -102,8 +107,8 @@ internal sealed class Relays(Shard shard)
     }
 
     /// <summary>
-    /// A relay that went down may not have passed on its writes, so they are sent directly. Nothing more is sent to the
-    /// relay itself. The view is the new one.
+    /// Resends directly the writes of a relay that went down, because it may not have forwarded them. Nothing more is
+    /// sent to the relay itself. The shard's cluster view is already updated.
     /// </summary>
     public void OnPeerDown(ushort node)
     {
@@ -116,7 +121,9 @@ internal sealed class Relays(Shard shard)
         Trim();
     }
 
-    /// <summary>Operations whose partition changed begin again by the new map.</summary>
+    /// <summary>
+    /// Drops the writes of partitions that have changed, because their operations restart with the new map.
+    /// </summary>
     public void OnMapChanged(ClusterMap previous, ClusterMap map)
     {
         _backoffUntil.Clear();
@@ -129,7 +136,7 @@ internal sealed class Relays(Shard shard)
         Trim();
     }
 
-    /// <summary>Called each tick: who has not answered for too long is sent the write directly.</summary>
+    /// <summary>Called on each tick. Resends writes directly to the replicas whose replies are overdue.</summary>
     public void Run()
     {
         while (_inOrder.TryPeek(out Relayed? oldest) && oldest.DueMicros <= shard.Now.MonotonicMicros)
@@ -142,8 +149,8 @@ internal sealed class Relays(Shard shard)
     }
 
     /// <summary>
-    /// The first in preference order that is neither slow, nor stopping, nor at rest, or -1: the order spreads the
-    /// work, and all coordinators send a key the same way.
+    /// Returns the first replica in preference order that is not slow, shutting down or in backoff, or -1. That order
+    /// spreads the work, and makes all coordinators use the same relay for a key.
     /// </summary>
     private int Best(ReadOnlySpan<ushort> replicas, ReplicaSet together)
     {
@@ -157,7 +164,10 @@ internal sealed class Relays(Shard shard)
 
     private bool IsBackingOff(ushort node) => _backoffUntil.Count > 0 && _backoffUntil.TryGetValue(node, out long until) && shard.Now.MonotonicMicros < until;
 
-    /// <summary>Who has a slow disk answers late whoever passed it on.</summary>
+    /// <summary>
+    /// Backs off from the relays of overdue replicas. A replica with a slow disk is ignored, because it would be late
+    /// with any relay.
+    /// </summary>
     private void BackOff(Relayed late)
     {
         for (int index = 0; index < late.Count; index++)
@@ -216,7 +226,7 @@ internal sealed class Relays(Shard shard)
         }
     }
 
-    /// <summary>One write, and who was to get it through others and has not answered.</summary>
+    /// <summary>A relayed write, with the replicas behind its relays that have not replied yet.</summary>
     private sealed class Relayed
     {
         private readonly (ushort Node, ushort Relay)[] _waiting = new (ushort, ushort)[ReplicaSet.ReplicasMax];

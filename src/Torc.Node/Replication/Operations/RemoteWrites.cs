@@ -16,14 +16,14 @@ namespace Torc.Node.Replication.Operations;
 public sealed class RemoteWrites
 {
     /// <summary>
-    /// Writes on their way to one node that are remembered; beyond it newer ones are not, and the oldest still says how
-    /// far behind the node is.
+    /// The maximum number of tracked writes in flight to one node. Newer writes are not tracked, because the oldest
+    /// determines the lag.
     /// </summary>
     public const int WritesPerNodeMax = 65_536;
 
     /// <summary>
-    /// A write that is not answered for so long never is: its message was dropped at a change of the partition's
-    /// replicas. Others say how far behind the node is.
+    /// A write that is unanswered for this long no longer counts toward the lag. It will never be answered, because its
+    /// message was dropped when the partition's replicas changed.
     /// </summary>
     public const long AgeMaxMicros = 600 * 1_000_000L;
 
@@ -34,7 +34,9 @@ public sealed class RemoteWrites
 
     public void Sent(ulong operation, ushort node, ushort partition, long nowMicros) => LagOf(node).Add(new Write(operation, partition, nowMicros));
 
-    /// <summary>A write for a replica that is down: it goes to a fallback, or is brought later by comparison.</summary>
+    /// <summary>
+    /// Records a write that a replica missed because it is down. Hinted handoff or anti-entropy delivers it later.
+    /// </summary>
     public void Missed(ushort node, long nowMicros) => LagOf(node).MissSince(nowMicros);
 
     public void Answered(ulong operation, ushort node)
@@ -43,7 +45,7 @@ public sealed class RemoteWrites
             lag.Remove(operation);
     }
 
-    /// <summary>Nothing that was sent to the node will be answered.</summary>
+    /// <summary>Counts all unanswered writes to the node as missed.</summary>
     public void OnPeerDown(ushort node)
     {
         if (_nodes.TryGetValue(node, out Lag? lag))
@@ -51,8 +53,8 @@ public sealed class RemoteWrites
     }
 
     /// <summary>
-    /// Messages of a partition that changed may have been refused without an answer, and are sent again. Nodes that are
-    /// no members any more are forgotten.
+    /// Stops tracking the writes of partitions that have changed, which may have been dropped without a reply and are
+    /// resent. Also removes the nodes that have left the cluster.
     /// </summary>
     public void OnMapChanged(ClusterMap previous, ClusterMap map)
     {
@@ -68,7 +70,8 @@ public sealed class RemoteWrites
     }
 
     /// <summary>
-    /// Called each tick: what a node missed is told until it is up and nothing is kept for it here any more.
+    /// Called on each tick. Missed writes count toward a node's lag until the node is up and this shard has no more
+    /// hints for it.
     /// </summary>
     public void Run(ClusterView view, IReadOnlyDictionary<ushort, long> hintBytes, long nowMicros)
     {
@@ -81,8 +84,8 @@ public sealed class RemoteWrites
     }
 
     /// <summary>
-    /// Adds to each node's number the greater of it and how far this shard finds the node behind, in microseconds: 0
-    /// when it has answered everything.
+    /// Raises each node's entry to the lag that this shard observes, in microseconds. The lag is 0 if the node has
+    /// answered every write.
     /// </summary>
     public void CollectLags(IDictionary<ushort, long> behindMicros, long nowMicros)
     {
@@ -150,7 +153,9 @@ public sealed class RemoteWrites
             Trim();
         }
 
-        /// <summary>The front is the oldest that was not answered.</summary>
+        /// <summary>
+        /// Removes answered writes from the front of the queue, so that it starts with the oldest unanswered write.
+        /// </summary>
         private void Trim()
         {
             while (_sent.TryPeek(out Write oldest) && !_unanswered.Contains(oldest.Operation))

@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Operations;
 /// Starts the right operation for a request that <see cref="RequestRouting"/> has assigned to this node:
 /// <see cref="ReadOperation"/> for a read, <see cref="WriteOperation"/> for a plain write,
 /// <see cref="Operations.ReadModifyWrite.ReadModifyWriteOperation"/> or <see cref="LocalUpdateOperation"/> for an
-/// update, and <see cref="LockOperation"/> for a transaction's lock.
+/// update, and <see cref="LockOperation"/> for a hold (a transaction's lock at the coordinator).
 /// </summary>
 /// <remarks>
 /// A request that needs neither a peer nor the disk is answered without an operation, but only while no key is held, so
@@ -97,13 +97,19 @@ internal sealed class RequestDispatcher(Shard shard)
     /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>
     public void RunReadModifyWrite(Request request) => Begin(shard.Pool.TakeReadModifyWrite(), request);
 
-    /// <summary>Earlier commands on the key may wait for a transaction, and must reach the fence first.</summary>
+    /// <summary>
+    /// Queues the request behind earlier commands on its key that wait for a transaction. While a change of the
+    /// conflict policy fences the database, those commands must reach the fence first.
+    /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
         && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsOfHold(request)
         && shard.Commits.Writes.TryDefer(request);
 
-    /// <summary>The client's node has checked for change feeds too, but may not have known a new one.</summary>
+    /// <summary>
+    /// Rejects the flush of a database that has a change feed. The client's node checks this too, but may not have
+    /// known of a new feed.
+    /// </summary>
     private bool TryRefuseFlush(Request request)
     {
         ClusterMap map = shard.View.Map!;

@@ -6,9 +6,10 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Operations;
 
 /// <summary>
-/// The last step of every request in a shard. It sends the reply to a local client through the turn's outbox, to a
-/// forwarding node in a <see cref="ForwardReply"/>, or directly to an <see cref="IRequestOwner"/>. The
-/// <see cref="DurabilityGate"/> then holds the outbox until the log is safe.
+/// The last step of every request in a shard. It sends the reply to a local client, to a forwarding node in a
+/// <see cref="ForwardReply"/>, or directly to an <see cref="IRequestOwner"/>. Replies collect in the outbox, the output
+/// buffer of the shard's current turn (batch of inputs), which the <see cref="DurabilityGate"/> holds back until the
+/// log is durable.
 /// </summary>
 /// <remarks>
 /// One peer answer or one command can complete very many requests, so <see cref="NodeOptions.ReplyBytesMax"/> limits
@@ -20,7 +21,7 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
     private readonly ByteWriter _forwarded = new();
     private int _start;
 
-    /// <summary>Where to write a request's reply; <see cref="End"/> sends it.</summary>
+    /// <summary>Returns the buffer for a request's reply. <see cref="End"/> sends it.</summary>
     public ByteWriter Begin(Request request)
     {
         ByteWriter target = request.Session is null ? _forwarded : shard.Outbox.ReplyBytes;
@@ -30,9 +31,9 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         return target;
     }
 
-    /// <param name="request">To be answered.</param>
+    /// <param name="request">The request to answer.</param>
     /// <param name="refused">The reply proves that nothing was applied.</param>
-    /// <param name="isReady">It tells of no record here, and need not wait for the log.</param>
+    /// <param name="isReady">The reply reveals no local record, and so need not wait for the log.</param>
     /// <param name="unconfirmed">See <see cref="ForwardReply.Unconfirmed"/>.</param>
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
@@ -67,7 +68,10 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         End(request, refused, isReady);
     }
 
-    /// <summary>Answers at once, whatever the log has: only for what no client is told by this.</summary>
+    /// <summary>
+    /// Sends a reply to a local client without waiting for the log. Use it only for replies that reveal no local
+    /// record.
+    /// </summary>
     public void SendReady(Request request, ReadOnlySpan<byte> reply)
     {
         if (request.Session is null)
@@ -83,22 +87,22 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         bytes.Write(reply);
     }
 
-    /// <param name="request">To be answered.</param>
-    /// <param name="error">What its client is told.</param>
+    /// <param name="request">The request to answer.</param>
+    /// <param name="error">The error message for the client.</param>
     /// <param name="refused">
-    /// It proves that nothing was applied: unless another run of the request may have made the change.
+    /// The error proves that nothing was applied, unless another attempt of the request may have been.
     /// </param>
     public void Error(Request request, string error, bool refused)
     {
-        // The client's node offers a refused change to another coordinator. It must not when only this one knows its
-        // name.
+        // The client's node retries a refused write at another coordinator. That is unsafe if the write may have been
+        // applied and only this node knows its request ID.
         if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgraded: true }))
             (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
         Begin(request).Error(error);
         End(request, refused);
     }
 
-    /// <summary>The replies before it in this turn are too large already.</summary>
+    /// <summary>Replaces a reply with an error, because the replies of this turn exceed the size limit.</summary>
     private static void Drop(Request request, ByteWriter target, int start)
     {
         target.Truncate(start);
@@ -109,11 +113,12 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
     }
 
     /// <summary>
-    /// A request that <see cref="Request.IsWatched"/> is answered. True: no client waits for this reply.
+    /// Passes the reply of a request with <see cref="Request.IsWatched"/> to hot-key sampling and coalescing. Returns
+    /// true for a coalesced request, whose reply goes to no client directly.
     /// </summary>
-    /// <param name="request">Of this node.</param>
-    /// <param name="reply">Valid during the call.</param>
-    /// <param name="isReady">Another node coordinated it: it tells of no record here.</param>
+    /// <param name="request">A request that originated on this node.</param>
+    /// <param name="reply">The reply, which is valid only during the call.</param>
+    /// <param name="isReady">Another node coordinated the request, so the reply reveals no local record.</param>
     private bool NotifyWatchers(Request request, ReadOnlySpan<byte> reply, bool isReady)
     {
         if (request.SampleWeight > 0)

@@ -25,7 +25,8 @@ namespace Torc.Node.Replication.Operations;
 internal sealed class RequestRouting(Shard shard)
 {
     /// <summary>
-    /// A shard has a turn on every tick, so a gap this long means that the process was paused or starved.
+    /// A shard runs at least once per tick, so a gap this long between its turns means that the process was paused or
+    /// starved.
     /// </summary>
     private const int PauseMs = 1_000;
 
@@ -33,8 +34,9 @@ internal sealed class RequestRouting(Shard shard)
     private const int StaleForwardsMs = 200;
 
     /// <summary>
-    /// The holds that a shard allows beyond <see cref="NodeOptions.OperationsMax"/>. The widest transaction needs two
-    /// for each key when it runs again, because its releases are still on their way.
+    /// The number of holds (transactions' locks on keys) that a shard allows beyond
+    /// <see cref="NodeOptions.OperationsMax"/>. The largest transaction needs two for each key when it is retried,
+    /// because its releases are still in flight.
     /// </summary>
     private const int ExtraHoldsMax = 2 * TransactionRow.CountMax;
 
@@ -71,7 +73,8 @@ internal sealed class RequestRouting(Shard shard)
     /// no timestamp of its own.
     /// </summary>
     public static bool NeedsAtomicUpdate(ClusterMap map, Request request) =>
-        request.Kind == CommandKind.ReadModifyWrite && SupportsAtomicUpdate(map, request) && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
+        request.Kind == CommandKind.ReadModifyWrite && SupportsAtomicUpdate(map, request)
+            && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
 
     /// <summary>
     /// Whether that protocol is available for this request, whatever its kind. It is not for siblings, because
@@ -83,8 +86,9 @@ internal sealed class RequestRouting(Shard shard)
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>
-    /// Whether the request's level rules out promises. One-round commands bypass the usual coordinator's queue, so only
-    /// promises order other updates with them. Such a cluster has one data center, so a local quorum is a majority.
+    /// Whether the request's local consistency level rules out Paxos promises. Updates still use them if one-round
+    /// commands are enabled, because those bypass the usual coordinator's queue, and only promises can order the two.
+    /// Such a cluster has one data center, so a local quorum is a majority.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
         request.IsLocal && !ActiveActiveRules.UsesLocalPromises(request)
@@ -118,7 +122,10 @@ internal sealed class RequestRouting(Shard shard)
         bool forwarded = request.Session is null && request.Owner is null;
         if (chosen == Router.None && request.Kind == CommandKind.Lock)
             chosen = shard.LockLocations.Locate(request);
-        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+        int coordinator = chosen != Router.None
+            ? chosen
+            : Router.Coordinator(
+            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
             || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
@@ -195,7 +202,10 @@ internal sealed class RequestRouting(Shard shard)
             Route(request, maySendOn: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
     }
 
-    /// <summary>A transaction's write is never refused as busy, because its other keys may have changed.</summary>
+    /// <summary>
+    /// Returns whether the request commits a transaction. A commit is never refused as busy, because the transaction's
+    /// other keys may already be written.
+    /// </summary>
     public static bool IsCommit(Request request) =>
         CommitKeyCommand.Is(request.Spec) || CommitBatchCommand.Is(request.Spec);
 

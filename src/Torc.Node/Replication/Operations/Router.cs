@@ -13,8 +13,8 @@ namespace Torc.Node.Replication.Operations;
 /// nodes agree on who is healthy. Other requests stay on this node if it qualifies, and otherwise go to the nearest
 /// replica. Requests at a local consistency level stay in the data center.
 /// <para>
-/// A replica that reports a slow or full disk, or that is stopping, is the last choice, because its reply waits for its
-/// own log and might never come.
+/// A replica that reports a slow or full disk, or that is stopping, has a higher reluctance (a routing penalty). It is
+/// the last choice, because its reply waits for its own log and might never come.
 /// </para>
 /// </remarks>
 public static class Router
@@ -22,10 +22,12 @@ public static class Router
     public const int None = -1;
 
     /// <summary>The coordinator's node id, or <see cref="None"/> when no replica qualifies.</summary>
-    /// <param name="selfComplete">Whether this node's own copy of the partition is complete.</param>
-    /// <param name="isLocal">Only nodes of this node's data centre will do.</param>
+    /// <param name="selfComplete">Whether this node's replica of the partition is in sync.</param>
+    /// <param name="isLocal">Whether the coordinator must be in this node's data center.</param>
     /// <param name="excluded">Nodes that refused this request before.</param>
-    public static int Coordinator(ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal, ReadOnlySpan<ushort> excluded = default) =>
+    public static int Coordinator(
+        ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal,
+        ReadOnlySpan<ushort> excluded = default) =>
         excluded.IsEmpty && selfComplete && IsBestChoice(view, kind, partition)
             ? view.Self
             : Compare(view, kind, partition, selfComplete, isLocal, excluded);
@@ -47,7 +49,9 @@ public static class Router
         return None;
     }
 
-    /// <summary>The usual case, in which this node's in-sync replica wins without a look at the others.</summary>
+    /// <summary>
+    /// The fast path: returns true if this node's in-sync replica is the best choice regardless of the others.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsBestChoice(ClusterView view, CommandKind kind, int partition)
     {
@@ -103,8 +107,8 @@ public static class Router
     }
 
     /// <summary>
-    /// The same for a read of a hot key. When it has to travel, a number chooses among the replicas that are as willing
-    /// as the nearest, in its data centre.
+    /// Chooses the coordinator for a read of a hot key. If the read must be forwarded, <paramref name="choice"/>
+    /// spreads the load over the replicas that are in the same data center as the nearest replica, and equally healthy.
     /// </summary>
     public static int AnyReader(ClusterView view, int partition, bool selfComplete, bool isLocal, ulong choice)
     {

@@ -3,9 +3,9 @@
 // The request is `torc.scan from budget [kind [pattern]]`, where a non-numeric kind means any kind. The reply is an
 // array of the next position ("0" at the end of the partition) and the keys.
 //
-// Each replica lists its rows from that position to an end of its own (RangeScan). The reply covers the range up to the
-// nearest end, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that a
-// quorum has acknowledged, and would show deleted ones.
+// Each replica lists its rows from that position until its budget runs out (RangeScan). The reply covers the shortest
+// of those ranges, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that
+// a quorum has acknowledged, and would show deleted ones.
 
 using System.Buffers.Text;
 using Torc.Core.Cells;
@@ -31,7 +31,7 @@ internal sealed class ScanOperation : Operation, IResumable
     private readonly ulong _from;
     private readonly int _budget;
 
-    /// <summary>Only keys of this kind are answered, when one was asked for.</summary>
+    /// <summary>The value type to filter by, or null for all types.</summary>
     private readonly int? _kind;
     private readonly bool _listsAnyReplica;
     private ulong _end;
@@ -205,7 +205,10 @@ internal sealed class ScanOperation : Operation, IResumable
         return false;
     }
 
-    /// <summary>What a newcomer lists counts for the new set, complete or not; see <see cref="JointRules"/>.</summary>
+    /// <summary>
+    /// Returns whether a replica's listing counts toward the quorum. During a move, a new replica counts toward the new
+    /// replica set even while it is catching up; see <see cref="JointRules"/>.
+    /// </summary>
     private bool Counts(int replica, bool complete) =>
         JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], complete);
 
@@ -235,7 +238,9 @@ internal sealed class ScanOperation : Operation, IResumable
         _next.Dispose();
     }
 
-    /// <summary>Merges one replica's sorted range into the sorted join, up to the nearer end.</summary>
+    /// <summary>
+    /// Merges one replica's sorted range into the result so far, and truncates the result to the shorter range.
+    /// </summary>
     private void Join(ReadOnlySpan<byte> entries, ulong end, Version floor)
     {
         if (!_listsAnyReplica)
@@ -266,7 +271,7 @@ internal sealed class ScanOperation : Operation, IResumable
         _hasRange = true;
     }
 
-    /// <summary>Peers list all keys.</summary>
+    /// <summary>Reads the next entry that matches the pattern. Peers send their keys unfiltered.</summary>
     private bool TryReadWanted(ref ByteReader entries, out ScanEntry entry)
     {
         while (ScanEntry.TryRead(ref entries, out entry))

@@ -6,7 +6,7 @@ internal enum UpdatePhase
     /// <summary>Queued for the key, waiting for storage or for the next tick, or working on the local row.</summary>
     Local,
 
-    /// <summary>Collecting the row, and a promise, from a quorum.</summary>
+    /// <summary>Collecting the row, and a Paxos promise, from a quorum.</summary>
     Reading,
 
     /// <summary>The new row has been applied locally and sent to the other replicas.</summary>

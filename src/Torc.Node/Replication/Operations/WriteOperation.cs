@@ -30,7 +30,8 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
     /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
     /// </summary>
     public bool Replaces(WriteOperation other) =>
-        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
+        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write
+            && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
 
     protected override bool TryJoinLater()
@@ -133,8 +134,8 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
     }
 
     /// <summary>
-    /// Whether the row has a later write from this node, which has finished with other replicas than those that this
-    /// write reached.
+    /// Returns whether the row has a later write from this node. That write finished first, because a different set of
+    /// replicas acknowledged it.
     /// </summary>
     private bool IsReplacedBy(in RowView row) =>
         Request.Kind == CommandKind.Write && row.Kind == RowKind.String && row.BaseVersion > Stamp && row.BaseVersion.Actor == Shard.Clock.Actor;

@@ -30,7 +30,9 @@ internal interface IWritePhaseOwner
 /// <param name="IsLarge">
 /// The row is a <see cref="Core.Cells.Large.LargeRow"/>, and only the difference has been encoded.
 /// </param>
-/// <param name="IsPromised">The quorum read was not skipped, so replicas have promised the new version.</param>
+/// <param name="IsPromised">
+/// The quorum read was not skipped, so replicas have promised to reject anything older than the new version.
+/// </param>
 internal readonly record struct PreviousWrite(Version Version, ByteWriter? Difference = null, uint Checksum = 0, bool IsLarge = false, bool IsPromised = false);
 
 /// <summary>
@@ -73,7 +75,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
 
     /// <summary>Sends the delta and starts counting.</summary>
     /// <param name="version">The delta's version.</param>
-    /// <param name="delta">Must not change until the operation ends or restarts.</param>
+    /// <param name="delta">The encoded write, which must not change until the operation ends or restarts.</param>
     /// <param name="localWinner">The greatest version of the local row, which includes the delta.</param>
     /// <param name="rule">The quorum to reach.</param>
     /// <param name="last">The previous write that the delta builds on, if any.</param>
@@ -135,7 +137,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     {
         Request request = operation.Request;
         EditMessage.WriteTo(
-            to, request.Partition, id, request.Keyspace, request.Key, version, last.Difference!.Written, last.Version, last.Checksum, last.IsLarge, last.IsPromised);
+            to, request.Partition, id, request.Keyspace, request.Key, version, last.Difference!.Written,
+            last.Version, last.Checksum, last.IsLarge, last.IsPromised);
     }
 
     /// <summary>
@@ -274,7 +277,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
                 return;
             case WriteDecision.Acknowledged:
                 _isActive = false;
-                Shard.TraceLevelMet(operation.Request, operation.Map, _version, _quorum.Counted, _quorum.Required, _quorum.Hinted.Except(_quorum.Counted), Shard.Now.MonotonicMicros - _beganMicros);
+                Shard.TraceLevelMet(
+                    operation.Request, operation.Map, _version, _quorum.Counted, _quorum.Required,
+                    _quorum.Hinted.Except(_quorum.Counted), Shard.Now.MonotonicMicros - _beganMicros);
                 owner.OnAcknowledged();
                 return;
             case WriteDecision.Superseded:

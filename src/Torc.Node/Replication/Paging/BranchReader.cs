@@ -4,14 +4,17 @@ using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;
 
-/// <summary>Reads the local branches of a walk, past the cache, and lets other work run in between.</summary>
+/// <summary>
+/// Reads the branch nodes of a paged collection's tree during a traversal. It bypasses the cache, and yields regularly
+/// so that other work can run.
+/// </summary>
 internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
 {
     private const int ReadsPerTurn = 32;
 
     private int _reads;
 
-    /// <summary>Of the branch that was read last. Empty if it is missing or unreadable.</summary>
+    /// <summary>The children of the branch that was read last. Empty if the branch is missing or unreadable.</summary>
     public NodeAddress[] Children { get; private set; } = [];
 
     public IEnumerable<PendingIoWait> Read(ChunkId branch)

@@ -6,16 +6,17 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Pages the collections that are on disk as one record, because every read of an element would read all of it.
+/// Converts collections that are on disk as a single record into trees of pages, because otherwise every read of one
+/// element would read the entire record.
 /// </summary>
 /// <remarks>
 /// A collection that one command has written is an ordinary record, and leaves memory with its part of the log. Such
 /// keys wait here in log order, so only the first has to be watched, and data that fits into memory costs nothing. The
-/// queue is bounded and not stored. A key that it has lost is found by its second read from disk.
+/// queue is bounded and not persisted. A key that was dropped from it is detected on its second read from disk.
 /// </remarks>
 internal sealed class ColdRecords(Shard shard, PagedRows paging)
 {
-    /// <summary>More conversions at once would delay requests.</summary>
+    /// <summary>The maximum number of concurrent conversions. More would delay requests.</summary>
     private const int RunningMax = 8;
     private const int RunningBytesOneIn = 16;
     private const int QueueBytesOneIn = 64;
@@ -31,7 +32,7 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
 
     public bool IsRunning => _running.Count > 0;
 
-    /// <summary>A collection that could be paged has been stored as one record.</summary>
+    /// <summary>Called when a pageable collection has been stored as one record.</summary>
     public void OnWritten(in RecordKey key, Version version, long length)
     {
         AddWritten(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
@@ -39,14 +40,14 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
             TakeWritten();
     }
 
-    /// <summary>Such a record has been read from disk.</summary>
+    /// <summary>Called when a pageable collection has been read from disk as one record.</summary>
     public void OnRead(in RecordKey key, Version version, long length, ColdRead read)
     {
         if (_filter.Note(key, read) && _reread.Count < RereadsMax)
             _reread.Enqueue(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
     }
 
-    /// <summary>Starts the next conversion, if one is due. No code may be looking at a record.</summary>
+    /// <summary>Starts the next conversion, if one is due. The caller must not hold a view of any record.</summary>
     public void Advance()
     {
         _running.RemoveAll(static running => !running.Owner.Runs<PendingIo>());

@@ -6,8 +6,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Deletes the nodes of trees whose leases have ended, unless a live tree shares them. Finding the live nodes costs in
-/// proportion to the value, so a key is swept only when its garbage does too, or after a minute.
+/// Garbage collects the tree nodes of paged collections. A replaced tree is kept until its lease ends, and its nodes
+/// are then deleted unless a live tree shares them. Marking the live nodes takes time proportional to the value's size,
+/// so a key is swept only when its garbage is a sizable fraction of that size, or after a minute.
 /// </summary>
 internal sealed class NodeCollector(Shard shard)
 {
@@ -17,14 +18,17 @@ internal sealed class NodeCollector(Shard shard)
     /// <summary>While checkpoints write nodes, a sweep has to outpace them, or garbage would fill the disk.</summary>
     private const int BusyDeletesPerTurn = 512;
 
-    /// <summary>Replaced trees share most of their leaves. Finding one already deleted costs far less.</summary>
+    /// <summary>
+    /// The cost of a delete, in lookups. Replaced trees share most of their leaves, so many lookups find a node already
+    /// deleted, which is far cheaper.
+    /// </summary>
     private const int LookupsPerDelete = 16;
 
     private readonly HashSet<ChunkOwner> _owners = [];
     private PendingIo? _running;
     private long _nextMicros;
 
-    /// <summary>The key has a lease.</summary>
+    /// <summary>Registers a key that has a lease.</summary>
     public void Add(ChunkOwner owner) => _owners.Add(owner);
 
     public void OnTick()
@@ -48,7 +52,7 @@ internal sealed class NodeCollector(Shard shard)
 
     private sealed class Sweep(Shard shard, ChunkOwner[] owners) : PendingIo(shard)
     {
-        private int _lookups; // in this turn; a delete counts as several
+        private int _lookups; // since the last yield; a delete counts as several
         private long _writtenBytes = shard.Paging.WrittenBytes;
         private int _deletesMax = DeletesPerTurn;
 
@@ -62,7 +66,7 @@ internal sealed class NodeCollector(Shard shard)
             if (!marks.IsComplete)
             {
                 if (marks.Expired.Count > 0)
-                    Shard.Paging.Scrub.Request(owner.Key.Partition); // it repairs the row, and finds this garbage
+                    Shard.Paging.Scrub.Request(owner.Key.Partition); // the scrub repairs the row and finds this garbage
                 yield break;
             }
             Shard.Paging.Sweeps++;

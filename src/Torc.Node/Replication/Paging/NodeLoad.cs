@@ -4,7 +4,9 @@ using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;
 
-/// <summary>Reads a node that a command has missed into the cache, from disk or else from another replica.</summary>
+/// <summary>
+/// Loads a tree node of a paged collection after a cache miss, from disk or else from another replica.
+/// </summary>
 internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner.Shard)
 {
     protected override IEnumerable<PendingIoWait> Run()
@@ -20,7 +22,7 @@ internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner
         }
         else
         {
-            yield return PendingIoWait.ForOthers; // a transaction may be looking at the row
+            yield return PendingIoWait.ForOthers; // yield first, because a transaction may still be using the row
             if (owner.Row is LargeRow { IsPaged: true } row && row.Parts == manifest)
                 owner.Trees.OnLost(node, row);
         }

@@ -9,8 +9,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The nodes of one key that must not be deleted: those that its row or a lease reaches, and those that were stored or
-/// claimed since this object was created. Only branches are read, which are about 2% of a tree.
+/// The mark phase of garbage collection for one paged collection. It finds the tree nodes that must not be deleted:
+/// those reachable from the row or from a leased (temporarily retained) tree, and those that were stored or claimed
+/// since this object was created. Only branches are read, which are about 2% of a tree.
 /// </summary>
 /// <remarks>
 /// A checkpoint, a fetch or a prepared batch that began earlier may rely on nodes that no root reaches yet, so the walk

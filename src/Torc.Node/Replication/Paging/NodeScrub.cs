@@ -8,9 +8,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Compares all node records of a partition with the rows, after a start, a flush or an abandoned checkpoint. It
-/// deletes the nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a row lacks. It has to
-/// read every node, so it goes slowly while it finds no garbage.
+/// Checks all stored tree nodes of a partition against its paged rows, after a start, a flush or an abandoned
+/// checkpoint. It deletes the orphaned nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a
+/// row lacks. It has to read every node, so it runs slowly while it finds no garbage.
 /// </summary>
 /// <param name="shard">The shard.</param>
 /// <param name="isLogDamaged">
@@ -51,7 +51,10 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
         _running = new Pass(shard, next, readsRows: isLogDamaged && _scrubbed.Add(next)).Start();
     }
 
-    /// <summary>A pass had no space to complete a row. The row may have no nodes, so it has to be read again.</summary>
+    /// <summary>
+    /// Schedules another pass after one had no space to fetch a row's nodes. That row may have no nodes at all, so the
+    /// rows must be read again too.
+    /// </summary>
     private void Repeat(ushort partition)
     {
         _scrubbed.Remove(partition);
@@ -65,7 +68,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
     {
         private readonly List<byte[]> _names = [];
         private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];
-        private bool _hasDeleted; // in this step
+        private bool _hasDeleted; // whether the current step has deleted a node
 
         public void Visit(in RecordView record) => _names.Add(record.Key.ToArray());
 
@@ -107,7 +110,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(keyspace, partition, name));
                 if (_keys.ContainsKey(owner))
                     continue;
-                using var marks = new NodeMarks(owner); // an idle owner would be dropped during the fetch
+                using var marks = new NodeMarks(owner); // keeps the owner from being dropped as idle during the fetch
                 foreach (PendingIoWait wait in Complete(owner))
                     yield return wait;
             }

@@ -3,8 +3,8 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// A set of node IDs in eight bytes each, which is filled, sealed, and then searched. It keeps a salted hash of each
-/// ID, so that a client cannot choose values whose nodes collide.
+/// A set of tree node IDs that takes eight bytes per ID. It is filled, sealed, and then searched. It keeps a salted
+/// hash of each ID, so that a client cannot choose values whose nodes collide.
 /// </summary>
 internal sealed class NodeSet(ulong salt)
 {
@@ -15,7 +15,9 @@ internal sealed class NodeSet(ulong salt)
 
     public int Count => _hashes.Count;
 
-    /// <summary>Enough IDs were added since the last <see cref="Seal"/> that dropping duplicates pays.</summary>
+    /// <summary>
+    /// Whether enough IDs were added since the last <see cref="Seal"/> to make deduplication worthwhile.
+    /// </summary>
     public bool HasDoubled => _hashes.Count > (2 * _sealedCount) + UnsealedMin;
 
     public ulong HashOf(ChunkId node)

@@ -8,8 +8,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Reads the nodes of one key from the shard's store. A node that the operating system has cached costs one system
-/// call, so it is read in the middle of a command instead of parking the command.
+/// Reads the tree nodes of one paged collection from the shard's store. A node that the operating system has cached
+/// costs one system call, so it is read in the middle of a command instead of suspending the command.
 /// </summary>
 internal sealed class NodeSource(Shard shard, scoped in RecordKey key) : INodeSource
 {

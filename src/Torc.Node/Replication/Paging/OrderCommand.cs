@@ -10,15 +10,17 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The internal command <c>torc.order key</c>, which puts a hash or a set into <see cref="NameOrder"/> on all replicas,
-/// so that they can page it. It changes no element, publishes no notification, and does not abort a WATCH.
+/// The internal command <c>torc.order key</c>, which sorts a hash or a set by the hashes of its element names
+/// (<see cref="NameOrder"/>) on all replicas, so that they can store it as a tree of pages. It changes no element,
+/// publishes no notification, and does not abort a WATCH.
 /// </summary>
 internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), IRequestOwner
 {
     public const string Name = "torc.order";
 
     /// <summary>
-    /// Replicas usually want the order at the same moment, so each gives those before it this much time.
+    /// The delay per position in the replica list. Replicas usually decide to sort a row at the same time, so their
+    /// attempts are staggered.
     /// </summary>
     private const int StaggerMs = 100;
 
@@ -36,7 +38,10 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         OnWrite = OnWrite,
     };
 
-    /// <summary>Returns null if this replica cannot coordinate a write, or the row is about to be chunked.</summary>
+    /// <summary>
+    /// Starts the command. Returns null if it is already running, this replica cannot coordinate a write, or the row is
+    /// about to be chunked.
+    /// </summary>
     public static OrderCommand? TryStart(ChunkOwner owner, LargeRow row)
     {
         if (!MayCoordinate(owner) || owner.Runs<OrderCommand>()

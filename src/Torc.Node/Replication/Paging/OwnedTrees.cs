@@ -8,12 +8,12 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The tree nodes that this replica stores for one key. Unlike chunks they are not listed in memory, because there can
-/// be millions. Only the roots of trees that the row does not have are remembered, as leases.
+/// The tree nodes that this replica stores for one paged collection. Unlike chunks they are not listed in memory,
+/// because there can be millions. Trees other than the row's current ones are remembered by their roots, as leases.
 /// </summary>
 internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
 {
-    /// <summary>An only replica looks for a lost node again after this time.</summary>
+    /// <summary>How long a key's only replica treats a node as lost before it searches for the node again.</summary>
     private const int LostMs = 1_000;
 
     private readonly NodeSource _source = new(owner.Shard, owner.Key);
@@ -22,7 +22,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private TreeRoots? _staged;
 
     /// <summary>
-    /// Keeps all nodes of some trees until a time. After that, those that no other tree has are garbage.
+    /// Protects all nodes of some trees until it expires. After that, the nodes that no other tree shares are garbage.
     /// </summary>
     /// <param name="Roots">The trees.</param>
     /// <param name="UntilMicros">The end of the lease.</param>
@@ -35,23 +35,25 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
 
     public List<Lease> Leases { get; } = [];
 
-    /// <summary>The walks that are under way, which must hear of every node that is stored or claimed.</summary>
+    /// <summary>
+    /// The garbage collection walks in progress, which must be notified of every node that is stored or claimed.
+    /// </summary>
     public List<NodeMarks> Marks { get; } = [];
 
-    /// <summary>An estimate of the garbage, which decides when a sweep pays.</summary>
+    /// <summary>The estimated size of the garbage, which decides when a sweep is worthwhile.</summary>
     public long GarbageBytes { get; set; }
 
     /// <summary>
-    /// Until then nothing is deleted, because another node is reading or writing a tree node by node.
+    /// No tree node is deleted before this time, because a peer is reading or writing a tree piece by piece.
     /// </summary>
     public long InUseUntilMicros { get; set; }
 
     /// <summary>
-    /// An attempt to page the row is under way or has failed, so the next one has to wait until then.
+    /// The earliest time for the next attempt to page the row, after an attempt has started or failed.
     /// </summary>
     public long PagesFromMicros { get; set; }
 
-    /// <summary>The node for which the row counts as damaged.</summary>
+    /// <summary>The missing node that made the row count as damaged, if any.</summary>
     public ChunkId? Missing { get; set; }
 
     /// <summary>The result of the last <see cref="TreeStaging"/>, for as long as a fetch may rely on it.</summary>
@@ -63,7 +65,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
 
     private Shard Shard => owner.Shard;
 
-    /// <summary>Protects complete trees for a while, and then has their unshared nodes deleted.</summary>
+    /// <summary>Protects trees for the given time, after which their unshared nodes are deleted.</summary>
     public void AddLease(TreeRoots roots, int ms, bool isComplete = true)
     {
         if (Leases.Count == 0)
@@ -82,7 +84,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         AddLease(roots, ChunkSweep.UnusedMs(Shard));
     }
 
-    /// <summary>The row no longer has these trees.</summary>
+    /// <summary>Schedules the collection of trees that the row no longer uses.</summary>
     public void Retire(TreeRoots roots, long garbageBytes)
     {
         GarbageBytes += garbageBytes;
@@ -117,7 +119,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
             || Shard.Store.Put(_source.KeyOf(node), RecordFlags.None, Unsigned128.One, bytes) == PutOutcome.Done);
     }
 
-    /// <summary>Returns false if the task has to wait and ask again.</summary>
+    /// <summary>Deletes a node. Returns false if the task has to wait and retry.</summary>
     public bool TryDelete(PendingIo task, ChunkId node, out bool wasStored, out PendingIoWait wait)
     {
         wait = default;
@@ -149,8 +151,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public bool IsLost(ChunkId node) => Shard.Now.MonotonicMicros < _lostUntilMicros.GetValueOrDefault(node);
 
     /// <summary>
-    /// No replica that is up has a node of the row. An only replica fails just the commands that need the node. Any
-    /// other treats the row as a corrupt record, so that repair replaces it.
+    /// Called when no reachable replica has one of the row's nodes. If this is the only replica, just the commands that
+    /// need the node fail. Otherwise the row is treated as a corrupt record, so that repair replaces it.
     /// </summary>
     public void OnLost(ChunkId node, LargeRow row)
     {
@@ -164,7 +166,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         owner.OnUnreadable();
     }
 
-    /// <summary>Some node is missing, and any of the leased trees may share it.</summary>
+    /// <summary>Marks all leased trees as incomplete, because any of them may share a node that is missing.</summary>
     public void DistrustLeases()
     {
         for (int index = 0; index < Leases.Count; index++)

@@ -7,9 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The page faults of one request so far. The default is its first attempt. Each attempt repeats the work of the one
-/// before, so ranges read further ahead each time. A request that still does not get through, or whose nodes are
-/// evicted before it can use them, finally waits for the disk within its turn.
+/// The page faults that one request has had on a paged collection. The default value represents the first attempt. Each
+/// attempt repeats the work of the one before, so range reads prefetch more each time. A request that keeps faulting,
+/// or whose tree nodes are evicted before it can use them, finally reads the disk synchronously.
 /// </summary>
 internal struct PageFaults
 {
@@ -19,7 +19,10 @@ internal struct PageFaults
     private const int FaultsOfSearch = 3;
     private const int ReadAheadBitsMax = 6;
 
-    /// <summary>A request runs without room after this time, which is well within the lifetime of a hold.</summary>
+    /// <summary>
+    /// After this time, a request stops waiting for free memory and runs anyway. It is well within the timeout of a
+    /// transaction's locks.
+    /// </summary>
     private const long RoomWaitMicrosMax = 750_000;
 
     private List<ChunkId>? _missed;
@@ -29,7 +32,7 @@ internal struct PageFaults
     private long? _roomWaitEndMicros;
     private long? _earlierReplyBytes;
 
-    /// <summary>For code that cannot be parked.</summary>
+    /// <summary>A state that reads the disk synchronously, for code that cannot be suspended.</summary>
     public static PageFaults Blocking => new() { _blocks = true, _ignoresRoom = true };
 
     public void Add(PageFaultException fault, Instant now)
@@ -54,7 +57,7 @@ internal struct PageFaults
     public readonly PageFaults AfterReplies(long bytes) =>
         this with { _earlierReplyBytes = _earlierReplyBytes.GetValueOrDefault() + bytes };
 
-    /// <summary>Makes the cache treat misses as this attempt wants, until the scope is disposed.</summary>
+    /// <summary>Configures how the cache handles this attempt's misses, until the scope is disposed.</summary>
     public readonly Scope Enter(NodeCache cache, ByteWriter? reply)
     {
         int bits = Math.Min((_missed?.Count ?? 0) - FaultsOfSearch, ReadAheadBitsMax);
@@ -104,7 +107,9 @@ internal struct PageFaults
             return null;
         }
 
-        /// <summary>The commands of a transaction share the room that they have found.</summary>
+        /// <summary>
+        /// Restores the outer scope. The granted memory carries over, because the commands of a transaction share it.
+        /// </summary>
         public void Dispose() =>
             _cache.Access = _outer.Reply is null ? _outer : _outer with { GrantedBytes = _cache.Access.GrantedBytes };
     }

@@ -6,7 +6,9 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
 
-/// <summary>Finds the paged rows of a partition by reading all of its records.</summary>
+/// <summary>
+/// Finds a partition's paged rows (collections stored as trees of pages) by reading all of its records.
+/// </summary>
 internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 {
     private const int RecordsPerStep = 128;

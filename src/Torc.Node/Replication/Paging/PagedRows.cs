@@ -73,13 +73,13 @@ internal sealed class PagedRows
     /// <summary>The completed checkpoints of rows that were paged already.</summary>
     public long Checkpoints { get; set; }
 
-    /// <summary>The times that the expired leases of a key were swept.</summary>
+    /// <summary>The number of garbage collection sweeps, each over the expired trees of one key.</summary>
     public long Sweeps { get; set; }
 
-    /// <summary>The nodes that have come from other replicas.</summary>
+    /// <summary>The number of tree nodes fetched from other replicas.</summary>
     public long FetchedNodes { get; set; }
 
-    /// <summary>Whether a row that is not paged could be.</summary>
+    /// <summary>Returns whether an unpaged row is eligible for paging.</summary>
     public bool MayPage(in RecordKey key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
     /// <summary>Whether a row that is stored as one record could be paged.</summary>
@@ -87,8 +87,8 @@ internal sealed class PagedRows
         && !row.HasFieldDeadlines && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
-    /// Whether a row has to be paged although memory is not short: it is too long, or a replica has asked for the order
-    /// that only paging needs.
+    /// Returns whether a row must be paged even if memory is not short: it is too long, or a replica has already had
+    /// its elements sorted for paging.
     /// </summary>
     public bool MustPage(in RecordKey key, LargeRow row) =>
         (row.IsOrderedByName || row.Unsorted is not null || (row.Journal is not null

@@ -8,7 +8,7 @@ public sealed record PagingFigures
 {
     public static PagingFigures None { get; } = new();
 
-    /// <summary>The pages in the log, including replaced pages that have not been deleted yet.</summary>
+    /// <summary>The size of the pages in the log, including replaced pages that have not been deleted yet.</summary>
     public long StoredBytes { get; init; }
 
     public long CacheBytes { get; init; }
@@ -20,13 +20,13 @@ public sealed record PagingFigures
     /// <summary>How often work had to wait for the disk. A miss that the file cache serves is not a fault.</summary>
     public long Faults { get; init; }
 
-    /// <summary>The pages that checkpoints have written.</summary>
+    /// <summary>The total size of the pages that checkpoints have written.</summary>
     public long WrittenBytes { get; init; }
 
-    /// <summary>The changes of paged values.</summary>
+    /// <summary>The total size of the edits to paged values.</summary>
     public long EditedBytes { get; init; }
 
-    /// <summary>The caller must hold the shard's lock.</summary>
+    /// <summary>Collects one shard's statistics. The caller must hold the shard's lock.</summary>
     public static PagingFigures Of(Shard shard)
     {
         long storedBytes = 0;

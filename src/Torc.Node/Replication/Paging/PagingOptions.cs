@@ -2,11 +2,15 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Node.Replication.Paging;
 
-/// <summary>When collections are paged, and how. Tests and the simulator choose tiny values.</summary>
+/// <summary>
+/// Controls when and how collections are paged, that is, stored as trees whose pages load on demand. Tests and the
+/// simulator choose tiny values.
+/// </summary>
 public sealed record PagingOptions
 {
     /// <summary>
-    /// From this size on, a collection is paged when memory is short. Below half of it, it is one record.
+    /// The size from which a collection is paged when memory is short. A paged collection that shrinks below half of
+    /// this size becomes a single record again.
     /// </summary>
     public int RowBytesMin { get; init; } = 64 << 10;
 
@@ -15,9 +19,13 @@ public sealed record PagingOptions
 
     public TreeShape Shape { get; init; } = new(LeafBytesMax: 6 << 10, ChildrenMax: 64);
 
-    /// <summary>Lowers a shard's memory for large rows and their cache below what its store allows.</summary>
+    /// <summary>
+    /// An optional cap on a shard's memory for large rows and cached pages, below the store's own limit.
+    /// </summary>
     public long MemoryBytesMax { get; init; } = long.MaxValue;
 
-    /// <summary>One command may always use this much for its reply or its changes.</summary>
+    /// <summary>
+    /// The memory that one command may always use for its reply or its changes, however small the budget is.
+    /// </summary>
     public long CommandBytesMin { get; init; } = 32 << 20;
 }

@@ -3,8 +3,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Recognizes the keys whose value is read from disk more than once. Paging a value costs more than one read of all of
-/// it, so a scan of all keys should not page them. A later key takes the slot of an earlier one.
+/// Detects the keys whose value is read from disk more than once. Splitting a value into pages costs more than reading
+/// it once, so a scan of all keys should not trigger that. The table is direct-mapped: a new key evicts the key in its
+/// slot.
 /// </summary>
 internal sealed class RereadFilter
 {
@@ -12,7 +13,10 @@ internal sealed class RereadFilter
 
     private uint[]? _marks;
 
-    /// <summary>Returns whether an earlier read had the same key. One command may report its read many times.</summary>
+    /// <summary>
+    /// Records a disk read, and returns whether an earlier read had the same key. Repeated reports of the same read are
+    /// ignored.
+    /// </summary>
     public bool Note(in RecordKey key, ColdRead read)
     {
         if (read.IsNoted)

@@ -9,19 +9,23 @@ using Torc.Storage.Large;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Keeps a shard's large rows and its cache of nodes within their common budget. The cache gets what the rows leave.
-/// When the rows take too much, a clock visits them: it pages those that are wholly in memory, checkpoints those with
-/// changed nodes, and unloads the rest. Writers wait while the budget is exceeded and such work is under way, and
-/// while the garbage collector has fallen so far behind them that the process is above its limit.
+/// Keeps a shard's large rows and its cache of tree nodes within their common budget. The cache gets the memory that
+/// the rows leave. When the rows take too much, a CLOCK sweep visits them after each turn (batch of inputs): it pages
+/// those that are entirely in memory, checkpoints those with changed nodes, and unloads the rest. Writers wait while
+/// the budget is exceeded and such work is in progress, and while the garbage collector has fallen so far behind them
+/// that the process is above its limit.
 /// </summary>
 internal sealed class RowMemory(Shard shard, PagedRows paging)
 {
-    /// <summary>The cache always gets this part of the budget, and up to half of it while it has to evict.</summary>
+    /// <summary>
+    /// The cache always gets the budget divided by this number, and up to half of the budget while it is evicting.
+    /// </summary>
     private const int CacheOneIn = 8;
     private const int CommandOneIn = 4;
 
     /// <summary>
-    /// Ordering a hash or set copies it, so no further one starts while those under way exceed this part of the budget.
+    /// Sorting a hash or set for paging copies it, so no further sort starts while those in progress exceed the budget
+    /// divided by this number.
     /// </summary>
     private const int OrderingOneIn = 16;
     private const int VisitsPerTurnMax = 16;
@@ -94,7 +98,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         WakeWaiters();
     }
 
-    /// <summary>No code is looking at a row now.</summary>
+    /// <summary>Enforces the budget. It runs between turns, when no code holds a view of a row.</summary>
     public void OnTurnEnded()
     {
         NodeCache cache = paging.Cache;
@@ -103,7 +107,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         long budget = BytesMax;
         _releases.RemoveAll(static release => release.Work.IsOver);
         bool wasFull = IsFull;
-        // An order command is a write itself, so it may be queued behind a write that waits for memory.
+        // Do not wait for an OrderCommand. It is a write, so it may be queued behind a write that waits for memory.
         bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
         cache.DefersChanges = isOverBudget || (wasFull && cache.Brake(0));
         if (IsFull)
@@ -168,12 +172,14 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         return null;
     }
 
-    /// <summary>An operation or a transaction that is under way would have to load the row again.</summary>
+    /// <summary>Returns whether a running operation or transaction uses the row, and would have to reload it.</summary>
     private bool IsInUse(in RecordKey key) => shard.Chunks.IsBusy(key)
         || shard.Gate.HolderOf(Promises.GateOf(key)) is not null
         || shard.Locks.HolderOf(Promises.GateOf(key)) is not null;
 
-    /// <summary>A checkpoint that is already running releases memory too.</summary>
+    /// <summary>
+    /// Finds running work on the key, such as a checkpoint, that will release memory and is not tracked yet.
+    /// </summary>
     private PendingIo? Adopt(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>
         task is TreeCheckpoint or RowCheckpoint or OrderCommand && !_releases.Exists(release => release.Work == task));
 }

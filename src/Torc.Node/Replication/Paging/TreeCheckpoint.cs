@@ -5,15 +5,19 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Stores a snapshot of a row as trees while the row keeps changing, and then logs a manifest with their roots. Of a
-/// paged row it writes only the changed nodes. Any other row is converted, and leaves memory.
+/// Stores a snapshot of a row as trees while the row keeps changing, and then logs a manifest with their roots. For a
+/// row that is already paged, it writes only the changed nodes. Any other row is converted to pages, which frees its
+/// memory.
 /// </summary>
 internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     private const int BytesPerTurn = 512 << 10;
     private const int BuiltTogether = 64;
 
-    /// <summary>Changed nodes may take this many times the bytes of their edits, unless memory is short.</summary>
+    /// <summary>
+    /// The write amplification limit: a checkpoint may write this many times the bytes of its edits, unless memory is
+    /// short.
+    /// </summary>
     private const int AmplificationMax = 2;
 
     private JournalReplay? _replay;
@@ -24,7 +28,9 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     /// <param name="row">A paged row that is open.</param>
     /// <param name="journalBytesMin">Shorter journals are not worth a checkpoint.</param>
-    /// <param name="options">They say when the row becomes one record again.</param>
+    /// <param name="options">
+    /// The paging options, which set the size below which the row becomes one record again.
+    /// </param>
     public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
         AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
             || IsShort(row, options);
@@ -114,7 +120,8 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     }
 
     /// <summary>
-    /// No manifest reaches the nodes that were written, so the open row must not rely on them either.
+    /// Cleans up after a failed checkpoint. No manifest references the nodes that were written, so the open row must
+    /// not rely on them either.
     /// </summary>
     private void Abandon()
     {

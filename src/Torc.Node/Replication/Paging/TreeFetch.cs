@@ -6,14 +6,16 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Makes sure that this replica has every node of some trees, and fetches those that it lacks. It descends level by
-/// level beside the trees that the row has now, and skips the subtrees that they share, so catching up costs in
-/// proportion to the difference.
+/// Makes sure that this replica has every node of a paged collection's trees, and fetches those that it lacks. It
+/// compares them level by level with the row's current trees, and skips shared subtrees, so the cost of catching up is
+/// proportional to the difference.
 /// </summary>
 /// <remarks>A stored branch alone proves nothing, because the nodes below it may have been deleted.</remarks>
 /// <param name="task">The task that runs the fetch.</param>
-/// <param name="owner">The key.</param>
-/// <param name="remindsPeers">The trees have come from a peer, which may have replaced them since.</param>
+/// <param name="owner">The storage state of the collection's key.</param>
+/// <param name="remindsPeers">
+/// Whether to send keep-alive requests, because the trees came from a peer that may have replaced them since.
+/// </param>
 internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPeers = false)
 {
     private const int AskedTogether = 64;
@@ -69,7 +71,8 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
     }
 
     /// <summary>
-    /// Fetches branches, and lists their children. Given the known leaves, it fetches the others at once.
+    /// Fetches branches, and lists their children. If <paramref name="knownLeaves"/> is given, the children are leaves,
+    /// and those not in that set are fetched immediately.
     /// </summary>
     private IEnumerable<PendingIoWait> FetchBranches(ChunkId[] branches, List<NodeAddress> next, NodeSet? knownLeaves)
     {
@@ -86,8 +89,8 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
     }
 
     /// <summary>
-    /// A peer keeps its replaced trees only while it is asked for nodes. The nearest one is asked first, but the trees
-    /// may have come from another, so every peer is asked for one node now and then.
+    /// Periodically requests one tree node from every peer, as a keep-alive. A peer keeps its replaced trees only while
+    /// it gets requests for nodes. Fetches go to the nearest peer first, but the trees may have come from another.
     /// </summary>
     private IEnumerable<PendingIoWait> RemindPeers(ChunkId node)
     {

@@ -6,8 +6,8 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Replays the backlog of a paged row's journal, reading only the nodes that it changes. If those do not fit into
-/// memory, checkpoints store the progress in between.
+/// Replays the unapplied edits in a paged row's journal, reading only the tree nodes that they change. If those nodes
+/// do not fit into memory, checkpoints store the progress in between.
 /// </summary>
 internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
 {

@@ -4,8 +4,9 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Confirms that this replica has every node of the trees that RENAME, COPY or MOVE has sent for a key, and leases them
-/// as complete. The commit would otherwise have to read all nodes while it holds the keys, and would time out.
+/// Confirms that this replica has every tree node of a paged collection that RENAME, COPY or MOVE has sent for a key,
+/// and protects the trees with a lease. The commit would otherwise have to read all nodes while it has the keys locked,
+/// and would time out.
 /// </summary>
 /// <remarks>
 /// The client's node repeats its request until the staging has ended. Unlike a <see cref="ChunkFetch"/>, a staging does
@@ -16,12 +17,18 @@ internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo
     private long _askedMicros;
     private long _stalledMicros = owner.Shard.Deadline(ChunkSweep.FormerMs(owner.Shard));
 
-    /// <summary>False also if the disk has stopped answering, because the other replicas may be a quorum.</summary>
+    /// <summary>
+    /// Whether the staging is unfinished and making progress. It is false if the disk has stalled, because the other
+    /// replicas may form a quorum without this one.
+    /// </summary>
     public bool IsWorthWaitingFor => Shard.Now.MonotonicMicros < _stalledMicros;
 
     private TreeRoots Roots => roots;
 
-    /// <summary>Finds or starts the staging of some trees. It renews their lease while others take longer.</summary>
+    /// <summary>
+    /// Finds or starts the staging of some trees. If they are already complete, it renews their lease, because other
+    /// replicas may take longer.
+    /// </summary>
     public static TreeStaging Join(ChunkOwner owner, TreeRoots roots)
     {
         TreeStaging? staging = owner.Tasks.OfType<TreeStaging>().FirstOrDefault(other => other.Roots == roots);

@@ -28,7 +28,8 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
     {
         if (_request is null && Progress.Requested is { } request)
         {
-            // The round under way may have passed what is asked for: begin a new one when its exchanges have ended.
+            // The current round may be past the requested partitions, so start a new round once its exchanges have
+            // ended.
             if (_underWay > 0)
                 return;
             _isRoundOpen = false;
@@ -46,7 +47,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
             EndRound();
     }
 
-    /// <summary>An exchange that was begun here ended.</summary>
+    /// <summary>Called when an exchange that this class started has ended.</summary>
     public void OnExchanged(bool wasCompared)
     {
         _underWay--;
@@ -96,7 +97,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
             _replica++;
             return PairOutcome.Passed;
         }
-        // Another exchange of the partition is under way: this pair has its turn after it.
+        // Wait for the partition's other exchange to end.
         if (catchUp.IsInProgress(partition))
             return PairOutcome.Waits;
         bool canCompare = shard.View.IsUp(peer) && shard.IsInSync(partition) && (_request is not null || shard.Trees.IsReady(partition));
@@ -106,7 +107,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
             Tally.Ended(wasCompared: false);
             return PairOutcome.Passed;
         }
-        // It may end at once, and counts as under way until then.
+        // Count the exchange before starting it, because it may end synchronously.
         _underWay++;
         if (!catchUp.TryCompare(partition, peer, onlyTrees: _request is null))
         {
@@ -120,11 +121,11 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
 
     private enum PairOutcome
     {
-        /// <summary>Nothing to compare: on to the next.</summary>
+        /// <summary>The pair cannot or need not be compared, so continue with the next.</summary>
         Passed,
         Begun,
 
-        /// <summary>Not now: the same again in a later tick.</summary>
+        /// <summary>The pair must be tried again on a later tick.</summary>
         Waits,
     }
 }

@@ -14,30 +14,33 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class CacheWatermarks(Shard shard)
 {
     /// <summary>
-    /// Floors rise while tombstones take more than this part of the memory, one in so many. Nodes that are down are
-    /// waited for up to the next part. Those that are being completed are waited for longest, since each floor without
-    /// them makes them begin again.
+    /// Thresholds for the memory that tombstones take, as divisors of the cache size. Above the first, watermarks are
+    /// raised. Above the second, nodes that are down are left out. Replicas that are catching up are left out only
+    /// above the third, because each watermark without them restarts their catch-up.
     /// </summary>
     private const int RaisedOneIn = 64, DownOneIn = 16, IncompleteOneIn = 8;
 
     private const int AttemptsMax = 16, PartitionsPerTickMax = 64;
 
     /// <summary>
-    /// A floor is so old. Attempts that fail double it up to the greatest: another node's clock may be behind.
+    /// The range of a new watermark's age. Each failed attempt doubles the age, because another node's clock may be
+    /// behind.
     /// </summary>
     private const long AgeMsMin = 1_000, AgeMsMax = 8_000;
 
-    /// <summary>A floor rises by so much at least; each replica but the first waits so much longer.</summary>
+    /// <summary>The minimum rise of a watermark, and the extra delay per position in the replica list.</summary>
     private const long StepMs = 250, StaggerMs = 2_000;
 
-    /// <summary>A partition has come to rest when no tombstone came for so long.</summary>
+    /// <summary>A partition is quiet when no tombstone has arrived for this long.</summary>
     private const long RestMs = 5_000;
 
     private readonly List<ushort> _leftOut = [];
     private long _ageMs = AgeMsMin;
     private int _next;
 
-    /// <summary>An attempt ended; how long the partition is to rest.</summary>
+    /// <summary>
+    /// Adjusts the age after an attempt, and returns the delay in milliseconds before the partition's next attempt.
+    /// </summary>
     public long OnEnded(bool wasRaised)
     {
         _ageMs = Math.Clamp(wasRaised ? _ageMs - StepMs : _ageMs * 2, AgeMsMin, AgeMsMax);
@@ -64,8 +67,8 @@ internal sealed class CacheWatermarks(Shard shard)
     private bool Takes(int oneIn) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / oneIn;
 
     /// <summary>
-    /// Copies forget only what they had when they closed a floor, so they differ in what came meanwhile. One more floor
-    /// makes them equal.
+    /// Returns whether a quiet partition needs one more watermark. A replica collects only the tombstones that it had
+    /// when the agreement on a watermark began, so replicas differ in those that arrived during the agreement.
     /// </summary>
     private bool HasLeftovers(ushort partition)
     {
@@ -82,7 +85,7 @@ internal sealed class CacheWatermarks(Shard shard)
         return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (place * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
     }
 
-    /// <summary>Finds who cannot take part. False: they have to be waited for.</summary>
+    /// <summary>Finds the nodes that cannot take part. Returns false if the attempt has to wait for them.</summary>
     private bool TryLeaveOut(ClusterMap map, ushort partition)
     {
         _leftOut.Clear();

@@ -21,7 +21,10 @@ namespace Torc.Node.Replication.Repair;
 /// </remarks>
 internal sealed class CatchUp(Shard shard)
 {
-    /// <summary>Whole partitions that are refreshed at once; client work comes first.</summary>
+    /// <summary>
+    /// The number of in-sync partitions that pull missed writes concurrently. It is low so that client requests come
+    /// first.
+    /// </summary>
     private const int RefreshesMax = 1;
 
     /// <summary>
@@ -45,8 +48,8 @@ internal sealed class CatchUp(Shard shard)
     private ClusterMap Map => shard.View.Map!;
 
     /// <summary>
-    /// The map came into use. A partition without other replicas, or one born with the map, has nothing to catch up
-    /// with.
+    /// Called when the shard gets its first cluster map. A partition of a new cluster, or one without other replicas,
+    /// is in sync immediately.
     /// </summary>
     public void OnFormed(bool wasBornWithMap)
     {
@@ -54,7 +57,7 @@ internal sealed class CatchUp(Shard shard)
         {
             if (!shard.IsMemberOf(partition))
                 continue;
-            // Who joins a cluster that holds data is born with none of its maps.
+            // A node that joins an existing cluster starts at a later epoch, and has to catch up.
             bool isNew = wasBornWithMap && Map.Epoch == Planner.FirstEpoch;
             if (isNew || Map.MembersOf(partition).Length == 1)
                 shard.SetInSync(partition, true);
@@ -64,8 +67,8 @@ internal sealed class CatchUp(Shard shard)
     }
 
     /// <summary>
-    /// The map was replaced: who pulls from a former set begins anew. <see cref="MapChange"/> has judged which copies
-    /// are complete.
+    /// Restarts the exchanges of partitions whose replicas have changed. <see cref="MapChange"/> has already decided
+    /// which replicas are in sync.
     /// </summary>
     public void OnMapChanged(ClusterMap before)
     {
@@ -81,7 +84,10 @@ internal sealed class CatchUp(Shard shard)
         }
     }
 
-    /// <summary>This node or the peer has considered the other down, so writes may be missing here.</summary>
+    /// <summary>
+    /// Schedules pulls from a peer after either node considered the other down, because this node may have missed
+    /// writes.
+    /// </summary>
     public void OnOutageEnded(ushort node)
     {
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
@@ -93,7 +99,9 @@ internal sealed class CatchUp(Shard shard)
         }
     }
 
-    /// <summary>An exchange with one replica that AntiEntropy asks for; false: not now.</summary>
+    /// <summary>
+    /// Starts an anti-entropy exchange with one replica. Returns false if the caller must try again later.
+    /// </summary>
     public bool TryCompare(ushort partition, ushort peer, bool onlyTrees)
     {
         if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
@@ -102,7 +110,10 @@ internal sealed class CatchUp(Shard shard)
         return true;
     }
 
-    /// <summary>An exchange with one replica on behalf of a garbage floor; false: not now.</summary>
+    /// <summary>
+    /// Starts an exchange with one replica before a GC watermark is raised. Returns false if the caller must try again
+    /// later.
+    /// </summary>
     public bool TryHold(ushort partition, ushort peer)
     {
         if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
@@ -111,7 +122,10 @@ internal sealed class CatchUp(Shard shard)
         return true;
     }
 
-    /// <summary>Returns null if the replica is not ready. The caller limits the number of these exchanges.</summary>
+    /// <summary>
+    /// Starts an exchange with all other replicas, or returns null if this replica is not ready. The caller limits the
+    /// number of these exchanges.
+    /// </summary>
     public ExchangeOperation? TryPullFromAll(ushort partition) =>
         shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && shard.Trees.IsReady(partition)
             ? Start(partition, SourcesOf(partition), ExchangePurpose.StartFeed)
@@ -119,7 +133,7 @@ internal sealed class CatchUp(Shard shard)
 
     public bool IsInProgress(ushort partition) => _inProgress.ContainsKey(partition);
 
-    /// <summary>A partition that waits for its trees, or null.</summary>
+    /// <summary>A partition that waits for its Merkle trees to be built, or null.</summary>
     public ushort? AwaitsTrees { get; private set; }
 
     public bool AwaitsLog => _awaitingLog.Count > 0;
@@ -139,18 +153,20 @@ internal sealed class CatchUp(Shard shard)
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
         }
-        // No quorum hides what a data center of an active-active database has missed, so its clients are waiting.
+        // In an active-active database, no quorum masks the writes that a data center has missed, so refreshes are
+        // urgent.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
         while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _scale && _inProgress.Count < ExchangesMax)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
                 break;
-            // A comparison is short, but may have begun before the outage ended, or ask another peer.
+            // Wait for a running comparison. It is short, but cannot replace the refresh, because it may have begun
+            // before the outage ended, or use another peer.
             if (_inProgress.GetValueOrDefault(partition) is { EndsByRule: false })
                 break;
             _toRefresh.Remove(partition);
-            // One that completes asks for the others afterwards.
+            // A catch-up schedules its own refresh from the remaining peers when it ends.
             if (_inProgress.ContainsKey(partition) || !shard.IsInSync(partition))
                 continue;
             _refreshes++;
@@ -158,7 +174,10 @@ internal sealed class CatchUp(Shard shard)
         }
     }
 
-    /// <summary>These have a limit of their own, because full catch-ups keep their places while they wait.</summary>
+    /// <summary>
+    /// Starts catch-ups within this data center. They have a separate limit, because full catch-ups occupy their slots
+    /// while they wait for peers.
+    /// </summary>
     private void StartLocalExchanges()
     {
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
@@ -178,7 +197,8 @@ internal sealed class CatchUp(Shard shard)
     }
 
     /// <summary>
-    /// A damaged record was met: an exchange under way may have compared it before, so another has to follow.
+    /// Called when a damaged record is found. A running exchange may have compared that record already, so another
+    /// exchange has to follow.
     /// </summary>
     public void OnDamaged(ushort partition)
     {
@@ -220,7 +240,8 @@ internal sealed class CatchUp(Shard shard)
     }
 
     /// <summary>
-    /// A copy counts from when nothing of what it pulled can be lost again: others rely on that, and may drop theirs.
+    /// Declares replicas in sync once the data that they pulled is durable. Other nodes rely on that, and may drop
+    /// their own replicas.
     /// </summary>
     private void FinishLoggedExchanges()
     {
@@ -235,7 +256,7 @@ internal sealed class CatchUp(Shard shard)
         foreach (ushort partition in _inLog)
         {
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
-            // Its floor first: a copy counts only with what the others go by.
+            // Adopt the peers' GC watermark first, because an in-sync replica must enforce it too.
             if (exchange.Completes
                 && !shard.GcWatermarks.TryComplete(shard, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
                 continue;
@@ -253,7 +274,7 @@ internal sealed class CatchUp(Shard shard)
             }
             else if (!shard.IsInSync(partition))
             {
-                // It met a floor since that it knows nothing of: being completed comes first.
+                // The replica has since learned of a GC watermark that it missed, and needs a full catch-up.
                 continue;
             }
             shard.SetBehind(partition, false);
@@ -269,7 +290,7 @@ internal sealed class CatchUp(Shard shard)
         return isReady;
     }
 
-    /// <summary>The replicas of the present set that are not this node, and are not gone for ever.</summary>
+    /// <summary>Returns the partition's other current replicas, except those that are permanently gone.</summary>
     private ushort[] SourcesOf(ushort partition)
     {
         var sources = new List<ushort>();

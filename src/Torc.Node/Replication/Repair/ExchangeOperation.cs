@@ -17,31 +17,33 @@ namespace Torc.Node.Replication.Repair;
 
 internal enum ExchangePurpose
 {
-    /// <summary>Until the completion rule is met, waiting for peers that are down.</summary>
+    /// <summary>
+    /// Brings a replica into sync. It pulls until the completion rule is met, and waits for peers that are down.
+    /// </summary>
     Complete,
 
     /// <summary>
-    /// The same for a whole copy that stays in a set which shrinks: until nothing that was acknowledged can be missing
-    /// here.
+    /// Updates an in-sync replica that stays in a shrinking replica set. It pulls until no acknowledged write can be
+    /// missing, and waits for peers that are down.
     /// </summary>
     CatchUp,
 
-    /// <summary>From those that are up, once.</summary>
+    /// <summary>Pulls once from the peers that are up, to get the writes missed during an outage.</summary>
     Refresh,
 
-    /// <summary>The same, and no second attempt when something fails: there is another round.</summary>
+    /// <summary>An anti-entropy comparison. It is not retried after a failure, because another round follows.</summary>
     Compare,
 
-    /// <summary>The same; what cannot be compared by tree is left out.</summary>
+    /// <summary>Like <see cref="Compare"/>, but skips the databases that have no Merkle tree.</summary>
     CompareTrees,
 
-    /// <summary>The same, on behalf of a garbage floor that is to rise.</summary>
+    /// <summary>Like <see cref="CompareTrees"/>, as the step before a GC watermark is raised.</summary>
     Hold,
 
-    /// <summary>From the replicas of this data center, once; see <see cref="LocalCatchUp"/>.</summary>
+    /// <summary>Pulls once from the replicas in this data center; see <see cref="LocalCatchUp"/>.</summary>
     CompleteLocally,
 
-    /// <summary>From all replicas, once, before a change feed starts.</summary>
+    /// <summary>Pulls once from all replicas, before a change feed starts.</summary>
     StartFeed,
 }
 
@@ -54,11 +56,12 @@ internal enum ExchangePurpose
 internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] sources, int replicas, ExchangePurpose purpose)
     : Operation(shard), IResumable, IOwnTrees
 {
-    /// <summary>Rows of one range that are asked for at once.</summary>
+    /// <summary>The maximum number of row fetches in flight.</summary>
     private const int FetchesOutstandingMax = 32;
 
     /// <summary>
-    /// Exchanges that a newcomer whose copy is complete may begin in vain with the rest of the present set.
+    /// The number of failed pulls from the remaining replicas after which a new replica, having already met the
+    /// completion rule, gives up on them.
     /// </summary>
     private const int RestFailuresMax = 3;
 
@@ -75,7 +78,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
     private ulong _holding, _peerWatermark, _peerProven;
     private bool _wantsWatermarks, _wantsPromises, _asksAgain;
-    private bool _waitsForLog; // to take the peer's promises or rows: it begins again with the next tick
+    private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
     private bool _isEnded;
 
     public ushort Partition => partition;
@@ -84,27 +87,27 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     public bool IsEnded => _isEnded;
 
-    /// <summary>Everything that was to be compared was.</summary>
+    /// <summary>Whether the exchange has skipped nothing.</summary>
     public bool ComparedEverything { get; private set; } = true;
 
-    /// <summary>The map changed who is to be asked: this came to nothing.</summary>
+    /// <summary>Whether the exchange was canceled, for example because the partition's replicas changed.</summary>
     public bool WasAbandoned { get; private set; }
 
-    /// <summary>
-    /// The greatest garbage floor of the complete peers that were pulled from, and the greatest stamp below which one
-    /// of them holds nothing that is deleted.
-    /// </summary>
+    /// <summary>The highest GC watermark among the in-sync peers that were pulled from.</summary>
     public ulong PeerWatermarkMax { get; private set; }
 
+    /// <summary>The highest timestamp up to which one of those peers is proven to store no deleted data.</summary>
     public ulong PeerProvenMax { get; private set; }
 
-    /// <summary>It ends when a rule is met, and waits for peers until then.</summary>
+    /// <summary>
+    /// Whether the exchange continues, waiting for peers if necessary, until a completion rule is met.
+    /// </summary>
     public bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
 
-    /// <summary>The copy does not count yet: it goes by the floors of those that do.</summary>
+    /// <summary>Whether the local replica is out of sync, and so uses the GC watermarks of its in-sync peers.</summary>
     public bool Completes => purpose is ExchangePurpose.Complete or ExchangePurpose.CompleteLocally;
 
-    /// <summary>No peer that it still needs is up.</summary>
+    /// <summary>Whether all peers that the exchange still needs are down.</summary>
     public bool IsWaitingForPeers => _exchange is null;
 
     public bool IsLocallyComplete => CompletionRule.IsLocallyComplete(replicas, _finished.And(_completeAtStart).Count);
@@ -114,11 +117,11 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     public bool TryGetTree(byte keyspace, out MerkleTree? tree) => Shard.Trees.TryGetTree(keyspace, partition, out tree);
 
-    /// <summary>Those that it ended without having pulled from.</summary>
+    /// <summary>The sources that the exchange has not pulled from.</summary>
     public IEnumerable<ushort> Unasked => sources.Where((_, index) => !_finished.Contains(index));
 
     /// <summary>
-    /// Ends when the rule is met; else starts over with the next peer that is up, or waits until one is.
+    /// Ends the exchange if its rule is met. Otherwise starts pulling from the next peer that is up, or waits for one.
     /// </summary>
     public void Begin()
     {
@@ -151,8 +154,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     }
 
     /// <summary>
-    /// A newcomer pulls from all of the present set that is up, as long as that works. One of them may alone have a
-    /// write that was acknowledged at ONE, and drop its copy after the move.
+    /// Whether to keep pulling after the rule is met. A new replica tries all current replicas that are up, because a
+    /// write acknowledged at ONE may exist only on a replica that is dropped after the move.
     /// </summary>
     private bool PullsFromRest => _restFailures < RestFailuresMax && Shard.View.Map!.IsNewcomer(partition, Shard.View.Self);
 
@@ -167,7 +170,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     }
 
     /// <summary>
-    /// A rule for the part of the set that is in this data centre, or everyone there was pulled from.
+    /// Returns whether the replicas in this data center satisfy the rule, or have all been pulled from.
     /// </summary>
     private bool IsMetInDataCenter(Func<int, int, bool> rule)
     {
@@ -241,7 +244,10 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             StartOver();
     }
 
-    /// <summary>Takes the peer's highest promise from the front of its roots. False: not now.</summary>
+    /// <summary>
+    /// Adopts the peer's highest Paxos promise, which precedes the Merkle roots in its reply. Returns false if the
+    /// exchange must retry later.
+    /// </summary>
     private bool TryInherit(ref ReadOnlySpan<byte> rest)
     {
         var from = new ByteReader(rest);
@@ -272,7 +278,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     public override void OnTimeout() => StartOver();
 
-    /// <summary>A new tick has room for more rows.</summary>
+    /// <summary>Resets the per-tick row limit, and continues fetching.</summary>
     public override void OnTick()
     {
         _fetchedInTick = 0;
@@ -280,13 +286,13 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             StartOver();
         if (_exchange is not { Step: ExchangeStep.FetchRows })
             return;
-        // Nothing was asked for because the budget is used up: that is no silence of the peer.
+        // No fetch is in flight because the budget is used up. The peer is not at fault, so extend the deadline.
         if (_nextFetch == _merged)
             Wait();
         FetchMore();
     }
 
-    /// <summary>A fetched row is merged; <paramref name="exchange"/> says for which exchange it was asked.</summary>
+    /// <summary>Called when a row that was fetched for <paramref name="exchange"/> has been merged.</summary>
     public void OnRowMerged(PartitionExchange exchange, int rowBytes)
     {
         Shard.RepairBudget.Take(rowBytes);
@@ -308,7 +314,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             Wait();
     }
 
-    /// <summary>A row could not be had: the peer is asked again from the beginning, or another one.</summary>
+    /// <summary>Called when a row could not be fetched or stored. Restarts with the same peer or another.</summary>
     public void OnRowFailed(PartitionExchange exchange)
     {
         if (exchange != _exchange)
@@ -361,9 +367,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     }
 
     /// <summary>
-    /// Rows were listed after the peer told its floor. Had it risen meanwhile, tombstones could have been collected
-    /// there that were not listed any more, and what they covered would still be here, without a floor to drop it by.
-    /// So who relies on the exchange asks for the floor again.
+    /// Finishes with a peer, after checking that its GC watermark is unchanged if correctness depends on the exchange.
+    /// If the watermark rose during the listing, the peer may have collected tombstones before listing them, and the
+    /// data that they deleted would survive on this replica.
     /// </summary>
     private void Finish(PartitionExchange exchange)
     {
@@ -406,7 +412,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         Shard.Tombstones.Participant.OnPulled(partition, exchange.Peer, _holding);
     }
 
-    /// <summary>The exchange with this peer came to nothing.</summary>
+    /// <summary>Handles a failed pull from the current peer, by retrying or ending according to the purpose.</summary>
     private void StartOver()
     {
         if (EndsByRule || purpose is ExchangePurpose.Refresh or ExchangePurpose.CompleteLocally)
@@ -431,7 +437,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         _exchange = null;
     }
 
-    /// <summary>False while it waits for the disk.</summary>
+    /// <summary>
+    /// Lists the local rows of the current range. Returns false if it waits for the disk or has restarted.
+    /// </summary>
     private bool ScanLocal(ColdRead? finished)
     {
         PartitionExchange exchange = _exchange!;
@@ -452,7 +460,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         return false;
     }
 
-    /// <summary>Drops what the others have deleted and forgotten while this copy did not count.</summary>
+    /// <summary>
+    /// Drops the rows that the peers deleted, and whose tombstones they collected, while this replica was out of sync.
+    /// </summary>
     private bool TryPrune(PartitionExchange exchange, byte keyspace, ColdRead? finished)
     {
         int pruned = 0;
@@ -470,8 +480,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     }
 
     /// <summary>
-    /// Of the rows of an exchange under way, see <see cref="ExchangeWatermarks.DoubtedBelow"/>; floors may have risen
-    /// since it began.
+    /// Returns the timestamp up to which a fetched row may be deleted data
+    /// (<see cref="ExchangeWatermarks.DoubtedBelow"/>). It uses the current GC watermark, which may have risen since
+    /// the exchange began.
     /// </summary>
     public ulong DoubtedBelow(PartitionExchange exchange)
     {

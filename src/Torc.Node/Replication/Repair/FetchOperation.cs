@@ -57,12 +57,14 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         }
         if (!Shard.IsMemberOf(owner.Partition))
         {
-            Finish(merged: false); // it has moved away meanwhile, and what is left of the copy goes
+            Finish(merged: false); // the partition has moved away, and its local rows will be dropped
             return;
         }
         if (Shard.Store.IsDiskFull && !Shard.IsReplicaOf(owner.Partition))
         {
-            Finish(merged: false); // tombstones of a move would use up the reserve that collecting tombstones needs
+            // A full disk accepts nothing for an incoming move, because even its tombstones would use up the reserve
+            // that tombstone collection needs.
+            Finish(merged: false);
             return;
         }
         if (!Torc.Core.Cells.RowView.TryDecode(_version, _row.Written, out Torc.Core.Cells.RowView row))

@@ -1,13 +1,16 @@
 // The tombstone GC watermark of each of a shard's partitions (docs/internals/tombstones.md).
 //
-// Whatever this replica does not have at or below the watermark is deleted. So tombstones of that age can be collected
-// (TombstoneSweep), and a write of that age to a key without a record is rejected (LocalRows). A fixed grace period
-// would make this depend on time; instead the nodes agree on the watermark (WatermarkOperation).
+// Any data at or below the watermark that this replica does not have counts as deleted. So tombstones of that age can
+// be collected (TombstoneSweep), and a write of that age to a key without a record is rejected (LocalRows). A fixed
+// grace period would make this depend on time; instead the nodes agree on the watermark (WatermarkOperation).
 //
 // ReplicaWatermark has the rules for changing it. This class logs each change before any node acts on it:
 //
-//   record  | format u8 | floor u64 | held u64 | closed u64 |
+//   record  | format u8 | watermark u64 | held u64 | closed u64 |
 //   in the local keyspace, named "garbage-floor" followed by the partition as a u16
+//
+// The last two fields are the steps toward a new watermark. The node issues no more timestamps up to "closed", and has
+// all other replicas' data up to "held".
 //
 // An unreadable record takes the replica out of sync. Catching up then adopts the other replicas' watermark, and drops
 // the data that they have deleted.
@@ -32,9 +35,9 @@ internal sealed class GcWatermarks
 
     private readonly ShardStore _store;
     private readonly ReplicaWatermark[] _watermarks;
-    private readonly ulong[] _inEffect; // looked at for each change of a key without a record
+    private readonly ulong[] _inEffect; // read by every write to a key without a record
     private readonly bool[] _differsFromLog;
-    // Of records that are on disk only; null while under way.
+    // The disk reads of watermark records, by partition. A null value means that the read is in progress.
     private readonly Dictionary<int, ColdRead?> _coldReads = [];
 
     private GcWatermarks(ShardStore store, int partitionCount)
@@ -47,23 +50,28 @@ internal sealed class GcWatermarks
 
     public ReplicaWatermark Of(int partition) => partition < _watermarks.Length ? _watermarks[partition] : default;
 
-    /// <summary>What is not held at or below this stamp is deleted; 0: nothing is known.</summary>
+    /// <summary>Returns the partition's effective GC watermark, or 0 if there is none.</summary>
     public ulong InEffect(int partition) => partition < _inEffect.Length ? _inEffect[partition] : 0;
 
-    /// <summary>The log offset after the last floor that came into force: a refusal tells of it.</summary>
+    /// <summary>
+    /// The log offset after the latest watermark record. A reply that reveals a watermark must wait until this offset
+    /// is durable.
+    /// </summary>
     public long EndOffset { get; private set; }
 
     /// <summary>
-    /// A copy that is being rebuilt uses its peers' floor already: until another one is set or met, it refuses what
-    /// they refuse. Otherwise a late write could revive a key that they have deleted and forgotten, in a range that was
-    /// compared already. This needs no record: after a restart the copy is compared from the beginning.
+    /// Makes a replica that is catching up enforce its peers' watermark, until another is set or observed. Otherwise a
+    /// late write to a range that was already compared could resurrect a key whose tombstone the peers have collected.
+    /// This is not logged, because after a restart the comparison starts over.
     /// </summary>
     public void ObservePeer(int partition, ulong floor) => _inEffect[partition] = Math.Max(_watermarks[partition].Floor, floor);
 
-    /// <summary>The delete that stands for every one that was collected under a floor.</summary>
+    /// <summary>
+    /// Returns the version of the implicit delete that replaces all tombstones collected under a watermark.
+    /// </summary>
     public static Version VersionOf(ulong stamp) => new(stamp, ulong.MaxValue);
 
-    /// <summary>Reads what earlier runs left, synchronously; nothing else runs yet.</summary>
+    /// <summary>Loads the watermarks from the log. It reads the disk synchronously, during startup.</summary>
     public static GcWatermarks Open(ShardStore store, IDisk disk, HybridClock clock, SyncState completeness)
     {
         var floors = new GcWatermarks(store, completeness.Flags.Length);
@@ -96,7 +104,7 @@ internal sealed class GcWatermarks
     }
 
     /// <summary>
-    /// Puts it into the log, then into force. False: the log takes nothing at the moment, nothing has changed.
+    /// Logs a watermark and then puts it into effect. Returns false, with nothing changed, if storage is not ready.
     /// </summary>
     public bool TrySave(Shard shard, int partition, in ReplicaWatermark floor)
     {
@@ -109,7 +117,7 @@ internal sealed class GcWatermarks
         }
         Span<byte> name = stackalloc byte[NamePrefix.Length + 2];
         RecordKey key = KeyOf(partition, name);
-        // The store wants a key found before it is put.
+        // The store requires a Find of the key before a Put.
         FindOutcome found = _store.Find(key, finished, out _, out ColdRead? cold);
         if (found == FindOutcome.Cold)
         {
@@ -127,19 +135,20 @@ internal sealed class GcWatermarks
     }
 
     /// <summary>
-    /// The copy counts no longer. That needs no record: a start that finds the copy incomplete comes to the same, and a
-    /// new record is written before the copy is complete again.
+    /// Called when the replica falls out of sync. This is not logged, because a restart that finds the replica out of
+    /// sync reaches the same state, and a new record is written before it is in sync again.
     /// </summary>
     public void OnIncomplete(int partition) => Forget(partition, _watermarks[partition].BecameIncomplete());
 
     /// <summary>
-    /// The partition is not this node's, or it is a newcomer to it, or damage was met. The same holds of its record.
+    /// Clears the watermark of a partition that has left this node, is new to it, or has a damaged record. As in
+    /// <see cref="OnIncomplete"/>, this is not logged.
     /// </summary>
     public void OnUnknown(int partition) => Forget(partition, _watermarks[partition].BecameUnknown());
 
     /// <summary>
-    /// The copy was completed, by exchanges that met these floors: its own floor is put into the log before it counts
-    /// again. False: not now.
+    /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync. Returns
+    /// false if the caller must try again later.
     /// </summary>
     public bool TryComplete(Shard shard, int partition, ulong floorMet, ulong provenMet)
     {
@@ -175,7 +184,9 @@ internal sealed class GcWatermarks
         if (row.Length != RecordBytes || row[0] != FormatVersion)
             return FindOutcome.Damaged;
         floor = new ReplicaWatermark(
-            BinaryPrimitives.ReadUInt64LittleEndian(row[1..]), BinaryPrimitives.ReadUInt64LittleEndian(row[9..]), BinaryPrimitives.ReadUInt64LittleEndian(row[17..]));
+            BinaryPrimitives.ReadUInt64LittleEndian(row[1..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(row[9..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(row[17..]));
         return outcome;
     }
 
@@ -195,7 +206,7 @@ internal sealed class GcWatermarks
         return new RecordKey(KeyspaceSettings.LocalId, 0, name);
     }
 
-    /// <summary>Whoever wanted to save it tries again.</summary>
+    /// <summary>Keeps the result of a disk read until the caller retries <see cref="TrySave"/>.</summary>
     private sealed class Waiting(GcWatermarks floors, int partition) : IResumable
     {
         public void Resume(ColdRead? finished)

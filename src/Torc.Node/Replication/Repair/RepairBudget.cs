@@ -9,10 +9,10 @@ namespace Torc.Node.Replication.Repair;
 /// <param name="bytesPerSecond">The limit for this shard.</param>
 public sealed class RepairBudget(long bytesPerSecond)
 {
-    /// <summary>What may be taken at once after a pause, in time.</summary>
+    /// <summary>The bucket's capacity, expressed as the time that it takes to fill.</summary>
     private const long BurstMicros = 100_000;
 
-    /// <summary>What a row costs beside its bytes.</summary>
+    /// <summary>The fixed cost that is charged for each row in addition to its size.</summary>
     private const int RowOverheadBytes = 64;
 
     private const long MicrosPerSecond = 1_000_000;
@@ -20,7 +20,7 @@ public sealed class RepairBudget(long bytesPerSecond)
     private long _left = bytesPerSecond * BurstMicros / MicrosPerSecond;
     private long _refilledMicros;
 
-    /// <summary>Of this shard; it may change while the node runs.</summary>
+    /// <summary>This shard's rate limit, which may change while the node runs.</summary>
     public long BytesPerSecond { get; set; } = bytesPerSecond;
 
     public bool HasRoom => _left > 0;

@@ -14,41 +14,41 @@ public sealed class RepairProgress(int partitions)
     private RepairRequest? _request;
     private long _exchanges, _rowsCompared, _rowsFetched, _bytesCompared, _rounds, _requestsEnded;
 
-    /// <summary>Exchanges with one peer that ended, of whatever purpose.</summary>
+    /// <summary>The number of finished exchanges with a peer, for any purpose.</summary>
     public long Exchanges => Volatile.Read(ref _exchanges);
 
     public long RowsCompared => Volatile.Read(ref _rowsCompared);
 
     public long RowsFetched => Volatile.Read(ref _rowsFetched);
 
-    /// <summary>Bytes of roots, nodes and listings that peers sent.</summary>
+    /// <summary>The bytes of Merkle tree hashes and row listings received from peers.</summary>
     public long BytesCompared => Volatile.Read(ref _bytesCompared);
 
-    /// <summary>Times that every partition was compared with each of its other replicas.</summary>
+    /// <summary>The number of rounds that compared every partition with each of its other replicas.</summary>
     public long Rounds => Volatile.Read(ref _rounds);
 
-    /// <summary>The round by itself that is under way, or the last one.</summary>
+    /// <summary>The progress of the current or last background round.</summary>
     public PairTally Round { get; } = new();
 
-    /// <summary>The round that was asked for, or the last one of those.</summary>
+    /// <summary>The progress of the current or last round that an operator requested.</summary>
     public PairTally RequestedRound { get; } = new();
 
-    /// <summary>A round was asked for and has not ended.</summary>
+    /// <summary>Whether a requested round is pending or running.</summary>
     public bool IsRequested => Volatile.Read(ref _request) is not null;
 
-    /// <summary>Rounds that were asked for and have ended.</summary>
+    /// <summary>The number of requested rounds that have ended.</summary>
     public long RequestsEnded => Volatile.Read(ref _requestsEnded);
 
     internal RepairRequest? Requested => Volatile.Read(ref _request);
 
-    /// <summary>Asks for a round at once; false while another one that was asked for is under way.</summary>
-    /// <param name="chosen">By partition, whether it is to be compared; null: all.</param>
+    /// <summary>Requests an immediate round. Returns false if an earlier request has not ended.</summary>
+    /// <param name="chosen">One flag per partition that selects it for comparison, or null for all partitions.</param>
     public bool TryRequest(IReadOnlyList<bool>? chosen) =>
         Interlocked.CompareExchange(ref _request, new RepairRequest(chosen), null) is null;
 
     /// <summary>
-    /// What the copy of a partition held a moment ago, in one number: equal on replicas that hold the same versions of
-    /// the same keys, 0 without rows. False while it is not known.
+    /// Gets a recent combined Merkle root of the local replica. It is equal on replicas that have the same versions of
+    /// the same keys, and 0 for an empty partition. Returns false if it is not known yet.
     /// </summary>
     public bool TryGetRoot(int partition, out ulong root)
     {
@@ -83,7 +83,7 @@ public sealed class RepairProgress(int partitions)
     }
 }
 
-/// <summary>How far one round is, in (partition, other replica) pairs.</summary>
+/// <summary>The progress of one round, in (partition, other replica) pairs.</summary>
 public sealed class PairTally
 {
     private long _pairs, _done, _skipped;
@@ -93,7 +93,8 @@ public sealed class PairTally
     public long Done => Volatile.Read(ref _done);
 
     /// <summary>
-    /// Those of them that could not be compared: the peer is down, or one of the copies is not ready.
+    /// The pairs in <see cref="Done"/> that could not be compared, because the peer was down or a replica was not
+    /// ready.
     /// </summary>
     public long Skipped => Volatile.Read(ref _skipped);
 

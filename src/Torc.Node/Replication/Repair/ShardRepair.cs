@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 internal sealed class ShardRepair
 {
-    /// <summary>Partitions whose roots are published in one tick.</summary>
+    /// <summary>The number of partitions whose Merkle roots are published per tick.</summary>
     private const int RootsPerTick = 8;
 
     private readonly Shard _shard;
@@ -35,7 +35,7 @@ internal sealed class ShardRepair
 
     public RepairProgress Progress => _antiEntropy.Progress;
 
-    /// <summary>Called in each tick of a formed cluster.</summary>
+    /// <summary>Called on each tick once the cluster has formed.</summary>
     public void Run()
     {
         _shard.Trees.Switch(_shard.View.Map!.ReplicasPerPartition > 1);
@@ -54,8 +54,8 @@ internal sealed class ShardRepair
     }
 
     /// <summary>
-    /// On a node with many small partitions, the next exchange does not wait for a tick. The limit on their bytes is
-    /// the same.
+    /// Starts further exchanges after a batch of inputs, so that a node with many small partitions does not wait a tick
+    /// for each. The bandwidth limit still applies.
     /// </summary>
     public void OnTurnEnding()
     {
@@ -81,7 +81,9 @@ internal sealed class ShardRepair
         _antiEntropy.Run();
     }
 
-    /// <summary>Every copy here was compared with others since damage was met here.</summary>
+    /// <summary>
+    /// Returns whether every partition has other replicas, and has caught up with them since the damage was found.
+    /// </summary>
     private bool IsHeldByOthers()
     {
         for (ushort partition = 0; partition < _shard.ClusterPartitionCount; partition++)

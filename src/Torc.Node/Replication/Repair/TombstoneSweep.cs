@@ -9,9 +9,9 @@ namespace Torc.Node.Replication.Repair;
 
 /// <summary>
 /// Collects tombstones after a partition's GC watermark has risen (<see cref="GcWatermarks"/>). It takes those at or
-/// below the watermark that were in the log before this replica closed that timestamp, because every other replica has
-/// them too or has collected them. They leave the key directory, Merkle tree and log in one step, and compaction frees
-/// the space.
+/// below the watermark that were in the log before this replica closed that timestamp (the first step of agreeing on a
+/// watermark), because every other replica has them too or has collected them. They leave the key directory, Merkle
+/// tree and log in one step, and compaction frees the space.
 /// </summary>
 /// <remarks>
 /// A tombstone can arrive later with an old version, because an expired or evicted row becomes a delete of its own
@@ -22,7 +22,10 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 1_024;
 
-    /// <summary>While many keys expire, every sweep leaves young tombstones, so repeating it must end.</summary>
+    /// <summary>
+    /// The limit on consecutive repeats of a sweep. While many keys expire, every sweep leaves young tombstones, so the
+    /// repeats would never end.
+    /// </summary>
     private const int RepeatsMax = 16;
 
     private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
@@ -43,10 +46,11 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 
     private long _collectedTotal;
 
-    /// <param name="partition">Whose floor rose.</param>
-    /// <param name="floor">In force.</param>
+    /// <param name="partition">The partition whose watermark has risen.</param>
+    /// <param name="floor">The watermark now in effect.</param>
     /// <param name="offset">
-    /// What lies behind it in the log may have come after this copy closed it, though it is in no list.
+    /// The log offset at which this replica closed the timestamp. Later records may have arrived too late to be
+    /// collected, even if <see cref="YoungTombstones"/> does not list them.
     /// </param>
     public void Begin(ushort partition, ulong floor, long offset)
     {
@@ -54,10 +58,14 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
         _begun[partition] = floor;
     }
 
-    /// <summary>Whether this run has swept, or is about to sweep, up to the watermark, and skipped nothing.</summary>
+    /// <summary>
+    /// Returns whether this process has swept, or is about to sweep, up to the watermark, and skipped nothing.
+    /// </summary>
     public bool Covers(ushort partition, ulong floor) => _begun.GetValueOrDefault(partition) >= floor;
 
-    /// <summary>The copy is not what it was when the floor was agreed.</summary>
+    /// <summary>
+    /// Cancels a partition's sweep, because the replica's state has changed since the watermark was agreed.
+    /// </summary>
     public void Abandon(ushort partition)
     {
         _toSweep.Remove(partition);
@@ -66,7 +74,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
             _isSweeping = false;
     }
 
-    /// <summary>Called each tick. A node with many partitions passes several small ones at a time.</summary>
+    /// <summary>Called on each tick. A node with many partitions sweeps several small partitions per tick.</summary>
     public void Run()
     {
         int stepsLeft = shard.View.Map!.PartitionScale;
@@ -101,12 +109,13 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
             return;
         if (_young.Contains(record.Hash))
         {
-            _hasLeftYoung = true; // a peer that had it earlier collects it now
+            _hasLeftYoung = true; // peers that received this tombstone earlier are collecting it now
             return;
         }
         if (record.EndOffset > _offset)
         {
-            _begun.Remove(_partition); // compaction has moved it, so only the next sweep can tell that it is old
+            // Compaction may have moved the record, so only the next sweep can prove that it is old.
+            _begun.Remove(_partition);
             return;
         }
         if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row)
@@ -121,7 +130,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     {
         if (_toSweep.Count == 0)
             return false;
-        // In turn: the floors of a cache rise again before all partitions were swept.
+        // Use round-robin order, because with eviction the watermarks rise again before all partitions have been swept.
         (_partition, (_watermark, _offset)) = _toSweep.FirstOrDefault(next => next.Key > _partition, _toSweep.First());
         _toSweep.Remove(_partition);
         _isSweeping = true;

@@ -21,12 +21,12 @@ public sealed class Tombstones
         Young = new YoungTombstones(shard);
     }
 
-    /// <summary>Since the start.</summary>
+    /// <summary>The number of tombstones collected since the process started.</summary>
     public long Collected => Sweep.Collected + Young.Collected;
 
     /// <summary>
-    /// The wall clock's time below which those of a partition are collected; 0: no floor is known. Look at it under the
-    /// shard's lock.
+    /// Returns the wall-clock time up to which a partition's tombstones are collected, or 0 if it has no GC watermark.
+    /// The caller must hold the shard's lock.
     /// </summary>
     public long WatermarkMs(int partition) => (long)(_shard.GcWatermarks.InEffect(partition) >> Version.CounterBits);
 
@@ -46,14 +46,16 @@ public sealed class Tombstones
         Sweep.Run();
     }
 
-    /// <summary>The copy counts no longer.</summary>
+    /// <summary>Called when the local replica of a partition falls out of sync.</summary>
     internal void OnIncomplete(ushort partition)
     {
         _shard.GcWatermarks.OnIncomplete(partition);
         Abandon(partition);
     }
 
-    /// <summary>What was being agreed of a partition's floor means nothing any more; what is in force stays.</summary>
+    /// <summary>
+    /// Cancels a partition's watermark agreement and collection. The watermark that is in effect stays.
+    /// </summary>
     internal void Abandon(ushort partition)
     {
         Participant.Abandon(partition);

@@ -13,8 +13,9 @@ internal enum WatermarkAttemptKind
     Cache,
 
     /// <summary>
-    /// Precedes an attempt without gone nodes, and ends after the first step, when no node has old hints left. The
-    /// fence of the attempt itself would refuse such a hint, which may be the last copy of a gone node's write.
+    /// Precedes an attempt that leaves out permanently failed nodes, and ends after the first step, when no node has
+    /// old hints left. The real attempt makes replicas reject old writes, including such a hint, which may be the last
+    /// copy of a failed node's write.
     /// </summary>
     DrainHints,
 }
@@ -49,7 +50,10 @@ internal sealed class WatermarkOperation : Operation
         };
     }
 
-    /// <summary>Naming them makes replicas raise their fence, which has to wait until the hints are drained.</summary>
+    /// <summary>
+    /// The excluded nodes to list in messages. Listing any makes the replicas reject old writes, so the list stays
+    /// empty until the hints are drained.
+    /// </summary>
     private ushort[] NamedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;
 
     public void Begin() => Ask();
@@ -79,7 +83,10 @@ internal sealed class WatermarkOperation : Operation
 
     public override void OnTimeout() => End();
 
-    /// <summary>Asks all that the step waits for, this node too: with each step it may go on at once.</summary>
+    /// <summary>
+    /// Sends the current step to the nodes that have not completed it. This node answers synchronously, which may
+    /// advance the agreement by several steps.
+    /// </summary>
     private void Ask()
     {
         _askAgainMicros = Shard.Deadline(_kind == WatermarkAttemptKind.Cache ? CacheAsksAgainMs : AskAgainMs);
@@ -87,16 +94,19 @@ internal sealed class WatermarkOperation : Operation
         while (hasNext)
         {
             hasNext = _agreement.Awaits(Shard.View.Self)
-                && _agreement.Answered(Shard.View.Self, _agreement.Step, Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, NamedLeftOut));
+                && _agreement.Answered(
+                    Shard.View.Self, _agreement.Step,
+                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, NamedLeftOut));
         }
         if (_agreement.HasFailed || _agreement.IsFinished)
         {
             End();
             return;
         }
-        // What this node has said itself is durable before anybody goes on because of it.
+        // This node's own answer must be durable before other nodes act on it.
         Shard.Outbox.Observe(Shard.GcWatermarks.EndOffset);
-        // Pulls between sites take seconds, during which a finished replica would start a competing attempt.
+        // Pulls between data centers take seconds. Keep asking the replicas that have finished, or they would start a
+        // competing attempt.
         bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
         foreach (ushort node in _agreement.Asked)
         {

@@ -13,15 +13,18 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 internal sealed class WatermarkParticipant(Shard shard)
 {
-    /// <summary>By partition: what was closed last in this run.</summary>
+    /// <summary>The timestamp that each partition has most recently closed since the process started.</summary>
     private readonly Dictionary<ushort, Closing> _closed = [];
     private readonly Dictionary<ushort, Hold> _holds = [];
 
-    /// <summary>The partitions whose hold is unfinished. Finished holds are kept, and are far more numerous.</summary>
+    /// <summary>
+    /// The partitions whose Hold step is unfinished. Finished steps are kept too, and are far more numerous.
+    /// </summary>
     private readonly SortedSet<ushort> _pulling = [];
 
     /// <summary>
-    /// By partition that this node is no replica of: what it was asked to close last, and the operation before that.
+    /// For each partition that this node does not store, the last timestamp that it was asked to close, and the number
+    /// of the last operation that began before that request.
     /// </summary>
     private readonly Dictionary<ushort, (ulong Stamp, ulong LastOperation)> _asked = [];
     private readonly List<ushort> _walk = [];
@@ -37,16 +40,17 @@ internal sealed class WatermarkParticipant(Shard shard)
     }
 
     /// <summary>
-    /// The epoch at which the partition last changed is the asker's. An answer of done is in the log; it may be told
-    /// when the log is durable that far.
+    /// Performs one step. The requester must have the same epoch for the partition. A Done result has been logged, and
+    /// may be sent only once the log is durable up to that record.
     /// </summary>
     public WatermarkAnswer Answer(WatermarkStep step, ushort partition, ulong stamp, ushort[] leftOut)
     {
         ClusterMap map = shard.View.Map!;
         bool isReplica = map.IsReplica(partition, shard.View.Self);
         bool isAsReplica = !isReplica || shard.IsInSync(partition);
-        // By a map of an older level this node would compare copies without their floors.
-        if (map.Level < ClusterLevel.GarbageFloors || map.IsPending(partition) || !isAsReplica || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
+        // At an older cluster level, this node's repair exchanges would ignore watermarks.
+        if (map.Level < ClusterLevel.GarbageFloors || map.IsPending(partition) || !isAsReplica
+            || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
             return WatermarkAnswer.Refused;
         return step switch
         {
@@ -58,19 +62,22 @@ internal sealed class WatermarkParticipant(Shard shard)
     }
 
     /// <summary>
-    /// The stamp that the partition's copy is to hold everything below of, 0: none. An exchange that begins now counts
-    /// towards it.
+    /// Returns the timestamp of the partition's Hold step, or 0 if there is none. An exchange that begins now counts
+    /// toward that step.
     /// </summary>
     public ulong HoldingOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
 
-    /// <summary>Everything that a complete peer held when <paramref name="holding"/> was being held is here.</summary>
+    /// <summary>
+    /// Records a finished pull from an in-sync peer. It counts only if it began during the current Hold step, which
+    /// <paramref name="holding"/> identifies.
+    /// </summary>
     public void OnPulled(ushort partition, ushort peer, ulong holding)
     {
         if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == holding)
             hold.Pulled.Add(peer);
     }
 
-    /// <summary>An exchange met a complete peer whose floor is in force.</summary>
+    /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
     public void OnPeerWatermark(ushort partition, ulong floor)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
@@ -79,12 +86,14 @@ internal sealed class WatermarkParticipant(Shard shard)
         if (own.MayRaise(floor))
             PutIntoEffect(partition, floor);
         else
-            // Others agreed on it without this copy: it may hold rows that they have deleted and forgotten. Completing
-            // it drops them.
+            // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
+            // collected. Catching up drops those rows.
             shard.SetInSync(partition, false);
     }
 
-    /// <summary>Called when a map changed the partition's sets, or the copy here counts no longer.</summary>
+    /// <summary>
+    /// Cancels the agreement because the partition's replicas have changed, or the local replica is out of sync.
+    /// </summary>
     public void Abandon(ushort partition)
     {
         _holds.Remove(partition);
@@ -92,7 +101,7 @@ internal sealed class WatermarkParticipant(Shard shard)
         _closed.Remove(partition);
     }
 
-    /// <summary>Called each tick: pulls what is to be held.</summary>
+    /// <summary>Called on each tick. Starts the pulls that unfinished Hold steps need.</summary>
     public void Run(CatchUp catchUp)
     {
         _walk.Clear();
@@ -115,7 +124,7 @@ internal sealed class WatermarkParticipant(Shard shard)
 
     private WatermarkAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
     {
-        // A stamp of the future comes from a clock that is wrong; following it would make this one wrong too.
+        // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
         if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
             return WatermarkAnswer.Refused;
         if (HasHints(partition, leftOut) || shard.Batches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
@@ -135,8 +144,8 @@ internal sealed class WatermarkParticipant(Shard shard)
     }
 
     /// <summary>
-    /// Hints for a node that is left out may stay: their writes are on their coordinators, and that node will go by the
-    /// floor.
+    /// Returns whether hints must be delivered first. Hints for a node that is left out may stay, because their
+    /// coordinators have the writes, and that node will adopt the watermark.
     /// </summary>
     private bool HasHints(ushort partition, ushort[] leftOut) =>
         shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
@@ -151,8 +160,8 @@ internal sealed class WatermarkParticipant(Shard shard)
             _holds[partition] = hold = new Hold(closed, shard.Operations.LastNumber);
             _pulling.Add(partition);
         }
-        // A later agreement may have a replica that this one leaves out. That one has pulled from here, and would not
-        // get what comes now.
+        // A later agreement may include a replica that this agreement leaves out. That replica has already pulled from
+        // this node, and would miss the rows that are pulled now.
         if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).Closed > stamp)
         {
             _holds.Remove(partition);
@@ -161,8 +170,8 @@ internal sealed class WatermarkParticipant(Shard shard)
         }
         if (!hold.IsHeld && !TryHold(partition, hold))
             return WatermarkAnswer.NotYet;
-        // Others forget on this word: it outlives a power loss, as long as the durability does not leave that to the
-        // operating system.
+        // Other replicas collect tombstones based on this answer, so it must survive a power loss, unless the
+        // durability setting leaves syncing to the operating system.
         return shard.IsOnDisk(hold.SavedOffset) ? WatermarkAnswer.Done : WatermarkAnswer.NotYet;
     }
 
@@ -173,7 +182,8 @@ internal sealed class WatermarkParticipant(Shard shard)
             if (peer != shard.View.Self && hold.Awaits(peer))
                 return false;
         }
-        // What was stamped before it was closed, and what was read before all was held, is sent no more after this.
+        // Wait for operations that began before the Hold step, because they may still send writes with old timestamps,
+        // or repairs based on old reads.
         if (HasOperationsUpTo(hold.LastOperation) || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
             return false;
         hold.IsHeld = true;
@@ -183,8 +193,8 @@ internal sealed class WatermarkParticipant(Shard shard)
     }
 
     /// <summary>
-    /// A node that was a replica may still coordinate what it stamped then: once it is acknowledged, it has to be among
-    /// what the replicas hold.
+    /// Returns whether this node, if it used to be a replica, may still be coordinating a write with an old timestamp.
+    /// Such a write must reach the replicas before their Hold step, because it may be acknowledged.
     /// </summary>
     private bool MayStillSend(ushort partition, ulong stamp)
     {
@@ -211,15 +221,16 @@ internal sealed class WatermarkParticipant(Shard shard)
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Raise(stamp)))
             return false;
         shard.Emit(new NodeEvent(NodeEventKind.FloorRaised, partition, GcWatermarks.VersionOf(stamp)));
-        // Only what was here when this copy closed the stamp is held by all others for certain.
+        // Only the tombstones that this replica had when it closed the timestamp are certain to be on all other
+        // replicas.
         if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == stamp)
             shard.Tombstones.Young.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
         return true;
     }
 
     /// <summary>
-    /// Tombstones behind the mark of <see cref="YoungTombstones"/>, or behind the offset of the log, are newer to this
-    /// copy than the agreement.
+    /// The state at the Close step. Tombstones after the mark (a position in <see cref="YoungTombstones"/>) or after
+    /// the log offset arrived too late for this agreement.
     /// </summary>
     private sealed record Closing(ulong Stamp, long Mark, long Offset, ushort[] LeftOut);
 
@@ -229,14 +240,14 @@ internal sealed class WatermarkParticipant(Shard shard)
 
         public Closing Closed => closed;
 
-        /// <summary>Operations up to it began before.</summary>
+        /// <summary>The number of the last operation that began before the Hold step.</summary>
         public ulong LastOperation => lastOperation;
 
         public HashSet<ushort> Pulled { get; } = [];
 
         public bool IsHeld { get; set; }
 
-        /// <summary>The end of the log when it was said there that everything is held.</summary>
+        /// <summary>The log offset after the record that completed the Hold step.</summary>
         public long SavedOffset { get; set; }
 
         public bool Awaits(ushort peer) => !Pulled.Contains(peer) && !closed.LeftOut.Contains(peer);

@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Repair;
 
 /// <summary>
 /// Decides when this node starts a <see cref="WatermarkOperation"/> for one of its partitions: when the partition has
-/// enough tombstones, the watermark can rise by a sizable fraction of the tombstone age, and every node is up or gone.
+/// enough tombstones, the GC watermark can rise by a sizable fraction of the tombstone age, and every node is either up
+/// or gone (declared permanently lost).
 /// </summary>
 /// <remarks>
 /// A shard makes one attempt at a time, unless space is short or it evicts keys (<see cref="CacheWatermarks"/>). The
@@ -19,23 +20,23 @@ namespace Torc.Node.Replication.Repair;
 /// </remarks>
 internal sealed class WatermarkScheduler(Shard shard)
 {
-    /// <summary>A floor rises by at least this part of the age.</summary>
+    /// <summary>A watermark rises by at least the tombstone age divided by this number.</summary>
     private const int StepsPerAge = 4;
 
     private const int PartitionsPerTickMax = 32;
 
     /// <summary>
-    /// Finding tombstones reads every record of a partition. With few records that is always worth it
-    /// (<see cref="RecordsAlwaysMax"/>). With more it is when one in <see cref="RecordsPerTombstoneMax"/> is a
-    /// tombstone, or after <see cref="StepsMax"/> steps.
+    /// Finding tombstones reads every record of a partition, which is always worthwhile up to this many records. A
+    /// larger partition is read when one in <see cref="RecordsPerTombstoneMax"/> records is a tombstone, or when the
+    /// watermark is <see cref="StepsMax"/> steps behind.
     /// </summary>
     private const int RecordsAlwaysMax = 16_384;
     private const int RecordsPerTombstoneMax = 64;
     private const int StepsMax = 16;
 
     /// <summary>
-    /// Another's attempt asks again much sooner while it lasts; two that ran against each other would both come to
-    /// nothing.
+    /// How long to defer after a message from another replica's attempt, because competing attempts would both fail. A
+    /// running attempt repeats its messages much more often than this.
     /// </summary>
     private const int YieldMs = 1_000;
 
@@ -48,7 +49,9 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// <summary>An attempt may itself wait for space, which only attempts for other partitions can free.</summary>
     private const int AttemptsWhenFullMax = 8;
 
-    /// <summary>An attempt of a cache that cannot go on makes way for those of other partitions.</summary>
+    /// <summary>
+    /// The shorter timeout for a shard that evicts keys, so that a stuck attempt does not block other partitions.
+    /// </summary>
     private const int CacheTimeoutMs = 5_000;
 
     private readonly HashSet<ushort> _inProgress = [];
@@ -60,16 +63,21 @@ internal sealed class WatermarkScheduler(Shard shard)
 
     public int InProgress => _inProgress.Count;
 
-    /// <summary>A node can take part in raising the floor of a partition.</summary>
-    /// <remarks>By a map of before, a node may still listen to one that was removed since, which nobody asks.</remarks>
+    /// <summary>Returns whether a node can take part in raising a partition's watermark.</summary>
+    /// <remarks>
+    /// The node needs the current map. With an older map, it could still accept writes from a removed node, which is
+    /// not part of the agreement.
+    /// </remarks>
     public static bool IsReady(Shard shard, ClusterMap map, ushort partition, ushort node) =>
         shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsComplete(partition));
 
     public bool MayBegin(ClusterMap map, ushort partition) =>
-        shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.IsReplicaOf(partition) && shard.IsInSync(partition) && !map.IsPending(partition) && !_inProgress.Contains(partition);
+        shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.IsReplicaOf(partition)
+            && shard.IsInSync(partition) && !map.IsPending(partition) && !_inProgress.Contains(partition);
 
     /// <summary>
-    /// The stamp is each replica's own: two that make an attempt in the same millisecond have different ones.
+    /// Starts an attempt. The proposed watermark includes the replica's index, so attempts in the same millisecond have
+    /// different timestamps.
     /// </summary>
     public void Begin(ushort partition, long ageMs, ushort[] leftOut, WatermarkAttemptKind kind)
     {
@@ -89,7 +97,7 @@ internal sealed class WatermarkScheduler(Shard shard)
         Wait(partition, isOfCache ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs(partition));
     }
 
-    /// <summary>Another replica attempts it.</summary>
+    /// <summary>Defers this node's next attempt, because another replica is running one.</summary>
     public void OnAsked(ushort partition) => Wait(partition, YieldMs);
 
     /// <summary>Called each tick.</summary>
@@ -133,12 +141,15 @@ internal sealed class WatermarkScheduler(Shard shard)
         operation.Begin();
     }
 
-    /// <summary>A full peer counts too: the tombstones here may be what it cannot take over in a move.</summary>
+    /// <summary>
+    /// Detects a shortage of space. A full peer counts too, because this node's tombstones may prevent a partition from
+    /// moving there.
+    /// </summary>
     private void NoteShortage()
     {
         if (!shard.View.HasFullPeer && !shard.Node.HasFullDisk)
             return;
-        // The pauses between attempts were derived from the long age.
+        // The pauses between attempts were based on the normal tombstone age, which is much longer.
         if (!IsSpaceShort)
             Array.Clear(_notBeforeMicros);
         _shortageEndsMicros = shard.Deadline(ShortageMs);
@@ -153,8 +164,8 @@ internal sealed class WatermarkScheduler(Shard shard)
     }
 
     /// <summary>
-    /// An attempt can end before its sweep skips a tombstone. The pause after that attempt was then derived from the
-    /// long age, and would delay the repeat by a quarter of that age.
+    /// Shortens the pause before a repeat. An attempt can end before its sweep skips a tombstone. The pause after that
+    /// attempt was then based on the normal tombstone age, and would delay the repeat by a quarter of that age.
     /// </summary>
     private void ShortenPause(ushort partition)
     {
@@ -169,8 +180,8 @@ internal sealed class WatermarkScheduler(Shard shard)
     private long StepMs(ushort partition) => Math.Max(1, AgeMs(partition) / StepsPerAge);
 
     /// <summary>
-    /// A shortage raised the watermark early, and this replica missed the sweep, for example in a restart. It would
-    /// differ from its peers for a whole tombstone age if it waited for the next ordinary watermark.
+    /// Returns whether a shortage raised the watermark early and this replica missed the sweep, for example in a
+    /// restart. It would differ from its peers for a whole tombstone age if it waited for the next ordinary watermark.
     /// </summary>
     private bool HasMissedEarlySweep(ushort partition)
     {
@@ -191,8 +202,9 @@ internal sealed class WatermarkScheduler(Shard shard)
     }
 
     /// <summary>
-    /// After a partition's first deletes, attempts would compare its replicas for a whole age and collect nothing.
-    /// A cache does not wait, because the tombstone of an evicted key is as old as its value.
+    /// Returns whether any tombstone can be old enough to collect. Otherwise, after a partition's first deletes,
+    /// attempts would compare its replicas for a whole tombstone age and collect nothing. A cache does not wait,
+    /// because the tombstone of an evicted key is as old as its value.
     /// </summary>
     private bool MayHaveOldTombstones(ushort partition)
     {
@@ -218,7 +230,9 @@ internal sealed class WatermarkScheduler(Shard shard)
         return false;
     }
 
-    /// <summary>Finds the gone nodes that cannot take part. False: the attempt has to wait for some node.</summary>
+    /// <summary>
+    /// Finds the gone nodes, which cannot take part. Returns false if the attempt has to wait for some node.
+    /// </summary>
     private bool TryLeaveOutGone(ClusterMap map, ushort partition, out ushort[] gone)
     {
         gone = [];

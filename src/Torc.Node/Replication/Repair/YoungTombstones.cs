@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Repair;
 
 /// <summary>
-/// Lists each partition's tombstones in order of arrival, so that collection can tell which ones arrived before the
-/// replica closed a timestamp.
+/// Lists each partition's tombstones in order of arrival, so that collection knows which arrived before the replica
+/// closed a timestamp. Closing is the first step of agreeing on a GC watermark, and only earlier arrivals are certain
+/// to be on all replicas.
 /// </summary>
 /// <remarks>
 /// A shard that evicts lists all of them. It creates about one tombstone per write, with an old version and at a log
@@ -22,12 +23,13 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class YoungTombstones(Shard shard)
 {
     /// <summary>
-    /// What a tombstone takes beside its key: its record, its place in the directory, and its entry here.
+    /// The memory that a tombstone takes besides its key: its record, its key directory slot, and its list entry.
     /// </summary>
     private const int BytesBesideKey = 80;
 
     /// <summary>
-    /// Entries that a turn looks at: so many, and two for each that it added. A tick may look at more.
+    /// The number of entries to process after each turn (batch of inputs), plus two for each entry that the turn added.
+    /// A tick has a larger allowance.
     /// </summary>
     private const int EntriesPerTurn = 8, EntriesPerTick = 512;
 
@@ -40,15 +42,17 @@ internal sealed class YoungTombstones(Shard shard)
     private int _nextLooked;
     private long _listsAllSinceMs;
 
-    /// <summary>Each tombstone is listed: keys were evicted in this run, or could be.</summary>
+    /// <summary>
+    /// Whether every tombstone is listed, because eviction has been enabled since the process started.
+    /// </summary>
     public bool ListsAll { get; private set; }
 
-    /// <summary>Since the start. Read by other threads.</summary>
+    /// <summary>The number of tombstones collected from the lists since the process started. Thread-safe.</summary>
     public long Collected => Volatile.Read(ref _collected);
 
     private long _collected;
 
-    /// <summary>About what all tombstones of the shard take.</summary>
+    /// <summary>The approximate memory of all tombstones in the shard.</summary>
     public long Bytes => (long)(shard.Store.Cache.Tombstones * (BytesBesideKey + _meanKeyBytes));
 
     public void OnStored(in RecordKey key, Version version)
@@ -63,18 +67,21 @@ internal sealed class YoungTombstones(Shard shard)
     }
 
     /// <summary>
-    /// One could not be forgotten. It counts as having come now, so that <see cref="CacheWatermarks"/> raises one more
-    /// floor for it.
+    /// Called when a tombstone could not be removed. It counts as a new arrival, so that <see cref="CacheWatermarks"/>
+    /// raises the watermark once more.
     /// </summary>
     public void OnLeftOver(ushort partition) => ArrivalsOf(partition).LastCameMs = shard.Now.WallMs;
 
-    /// <summary>Stands for all that have come so far.</summary>
+    /// <summary>Returns a mark: the position in the partition's list after all arrivals so far.</summary>
     public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
 
-    /// <summary>By the wall clock. What is in no list counts as having come when the lists began.</summary>
+    /// <summary>
+    /// Returns the wall-clock time of the latest arrival. Unlisted tombstones count as having arrived when listing
+    /// began.
+    /// </summary>
     public long LastCameMs(ushort partition) => Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastCameMs ?? 0);
 
-    /// <summary>The hashes of those that others may not hold yet.</summary>
+    /// <summary>Copies the key hashes of the listed tombstones, which other replicas may not have yet.</summary>
     public void CopyHashes(ushort partition, HashSet<ulong> to)
     {
         to.Clear();
@@ -82,14 +89,18 @@ internal sealed class YoungTombstones(Shard shard)
             to.UnionWith(arrivals.Entries.Select(static entry => entry.Hash));
     }
 
-    /// <summary>A floor is in force, which this copy closed at a mark, and at an offset of the log.</summary>
+    /// <summary>
+    /// Schedules collection for a new watermark, which this replica closed at the given mark and log offset.
+    /// </summary>
     public void OnRaised(ushort partition, ulong floor, long mark, long offset)
     {
         _due.Enqueue((partition, floor, mark, offset));
         _credit = Math.Max(_credit, EntriesPerTick);
     }
 
-    /// <summary>The copy is not what it was when its floor was agreed.</summary>
+    /// <summary>
+    /// Cancels a partition's collection, because the replica's state has changed since the watermark was agreed.
+    /// </summary>
     public void Abandon(ushort partition)
     {
         for (int count = _due.Count; count > 0; count--)
@@ -126,7 +137,7 @@ internal sealed class YoungTombstones(Shard shard)
         }
     }
 
-    /// <summary>Of users' keys.</summary>
+    /// <summary>Counts a partition's tombstones in the data keyspaces.</summary>
     public long CountTombstones(ushort partition)
     {
         long tombstones = 0;
@@ -153,8 +164,9 @@ internal sealed class YoungTombstones(Shard shard)
         var key = new RecordKey(entry.Keyspace, partition, entry.Hash, name);
         if (shard.Store.Find(key, null, out RecordView record, out _) != FindOutcome.Found || (record.Flags & RecordFlags.Tombstone) == 0)
             return;
-        if (!LocalRows.TryDecode(record, out RowView row) || !LocalRows.IsTombstone(row) || (row.MaxVersion.Stamp, (uint)row.MaxVersion.ActorValue) != (entry.Stamp, entry.Actor))
-            return; // a later one has its own entry
+        if (!LocalRows.TryDecode(record, out RowView row) || !LocalRows.IsTombstone(row)
+            || (row.MaxVersion.Stamp, (uint)row.MaxVersion.ActorValue) != (entry.Stamp, entry.Actor))
+            return; // the row has changed, and a newer tombstone has its own entry
         shard.Rows.JoinFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
         if (row.MaxVersion.Stamp > floor)
             arrivals.Entries.Enqueue(entry);
@@ -168,7 +180,7 @@ internal sealed class YoungTombstones(Shard shard)
     {
         public Queue<Entry> Entries { get; } = new();
 
-        /// <summary>How many have left the queue.</summary>
+        /// <summary>The number of entries that have been dequeued.</summary>
         public long Taken { get; set; }
 
         public long LastCameMs { get; set; }

@@ -14,12 +14,16 @@ using Torc.Storage.Disk;
 namespace Torc.Node.Replication.Resharding;
 
 /// <summary>
-/// Collects the records of the local keyspace from a node's old shards, and divides them among the new ones. A log
-/// with a record that this class cannot account for is refused, so a new kind of record cannot be lost unnoticed.
+/// Collects the records of the local keyspace (each shard's unreplicated metadata) from a node's old shards, and
+/// divides them among the new ones. A log with a record that this class cannot account for is refused, so a new kind of
+/// record cannot be lost unnoticed.
 /// </summary>
 internal sealed class LocalState(int partitionCount, int oldShards)
 {
-    /// <summary>Stands for the next run of the node, which replaces it. No real incarnation is this large.</summary>
+    /// <summary>
+    /// A placeholder for the node's next incarnation (process run), which replaces it at startup. No real incarnation
+    /// is this large.
+    /// </summary>
     private const ulong NextIncarnation = ulong.MaxValue;
 
     private readonly bool[] _wasInSync = new bool[partitionCount];
@@ -62,7 +66,7 @@ internal sealed class LocalState(int partitionCount, int oldShards)
 
     public void Write(LogBuilder[] logs)
     {
-        // Peers know only the sum over all logs, so the first log inherits the offsets of all earlier runs.
+        // Peers track only the sum of a node's log offsets, so the first log inherits the offsets of all earlier runs.
         LogRuns runs = LogRuns.Sum([.. _runs]);
         for (int shard = 0; shard < logs.Length; shard++)
         {
@@ -85,7 +89,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
             TurnLog.Write(log, unwritten);
         PendingBatches.Write(log, _legacyBatches.FindAll(batch => isHere(batch.Partition)));
 
-        // A shard has one record for each part, so pieces that an earlier change has separated are joined again.
+        // A shard has one record for each part of a prepared write batch, so pieces that an earlier resharding
+        // separated are joined again.
         PreparedLog.Write(log,
         [
             .. _prepared.GroupBy(static part => (part.Batch, part.Part))

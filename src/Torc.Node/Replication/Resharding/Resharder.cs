@@ -67,7 +67,10 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
         }
     }
 
-    /// <summary>A copy would hide the damage, and with it the fact that the replicas need repair.</summary>
+    /// <summary>
+    /// Creates the error for a damaged log. Copying it would hide the damage, and with it the fact that the replicas
+    /// need repair.
+    /// </summary>
     internal static CopyRefusedException Damaged(int shard) =>
         new($"the log of shard {shard} is damaged; wait until it is repaired, or replace the node") { IsDamage = true };
 

@@ -6,7 +6,8 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// What a replica knows about the past of a key that does not exist. WATCH compares two of these.
+/// The known history of a key that does not exist. WATCH compares two of these to detect a key that was created and
+/// deleted in between. The encoding, with sizes in bytes, is:
 /// <code>
 /// last write 16 | watermark 16
 /// </code>
@@ -29,7 +30,9 @@ internal readonly record struct Absence(Version LastWrite, Version Watermark)
             collected == 0 ? flushed : Version.Max(flushed, GcWatermarks.VersionOf(collected)));
     }
 
-    /// <summary>Nodes of earlier versions send no bytes, which decode as a key without a past.</summary>
+    /// <summary>
+    /// Decodes an absence. Nodes of earlier releases send no bytes, which decode as a key without history.
+    /// </summary>
     public static Absence Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);

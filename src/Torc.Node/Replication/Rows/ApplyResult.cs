@@ -2,7 +2,9 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
-/// <summary>Whether a delta was applied to the local replica, and if not, why.</summary>
+/// <summary>
+/// Whether a delta (a write, encoded as a partial row) was applied to the local replica, and if not, why.
+/// </summary>
 internal enum ApplyOutcome
 {
     Applied,
@@ -10,19 +12,22 @@ internal enum ApplyOutcome
     /// <summary>The old row has to be read from disk first.</summary>
     Cold,
 
-    /// <summary>The log takes nothing at the moment; try again after maintenance.</summary>
+    /// <summary>The log cannot accept writes right now. Try again after maintenance.</summary>
     Stalled,
     DiskFull,
 
-    /// <summary>This node keeps its data in memory, and has none left for what the delta adds.</summary>
+    /// <summary>This node keeps its data in memory, and has no memory left for the write.</summary>
     MemoryFull,
     TooLarge,
 
-    /// <summary>This copy promised to take nothing so old of the key; the result's winner is the promise.</summary>
+    /// <summary>
+    /// This replica has promised, as in Paxos, to reject writes of the key below a newer version.
+    /// <see cref="ApplyResult.Winner"/> is that version.
+    /// </summary>
     Promised,
 
     /// <summary>
-    /// It tells only what differs from a row that this copy lacks, or names parts that are not to be had.
+    /// The delta is a difference from a row that this replica lacks, or refers to chunks that are unavailable.
     /// </summary>
     LacksBase,
 }
@@ -45,7 +50,7 @@ internal static class ApplyOutcomes
 /// </summary>
 /// <param name="Reflected">The merged row includes the delta. False means that a newer version supersedes it.</param>
 /// <param name="Winner">
-/// The merged row's greatest version. For a flush watermark, it is the greatest version in the database, which may have
-/// rows that the watermark does not cover.
+/// The merged row's greatest version. For a flush watermark (the write that implements FLUSHDB), it is the greatest
+/// version in the database, which may have rows that the watermark does not cover.
 /// </param>
 internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool Reflected, Version Winner, bool WasDamaged, ColdRead? Cold);

@@ -12,10 +12,11 @@ internal sealed class AwaitedKeys
     private readonly Dictionary<ulong, int> _keys = [];
     private readonly Queue<(ulong Key, RowKind Kind)> _changed = new();
 
-    /// <summary>Something is to be looked at by <see cref="TryTake"/>.</summary>
+    /// <summary>Whether <see cref="TryTake"/> has a key to return.</summary>
     public bool HasChanged => _changed.Count > 0;
 
-    /// <param name="key">The hash by which changes of one key wait for each other.</param>
+    /// <summary>Adds a waiter to a key's reference count.</summary>
+    /// <param name="key">The hash of the key and its database.</param>
     public void Add(ulong key) => _keys[key] = _keys.GetValueOrDefault(key) + 1;
 
     public bool Has(ulong key) => _keys.ContainsKey(key);
@@ -29,14 +30,14 @@ internal sealed class AwaitedKeys
             _keys[key] = left;
     }
 
-    /// <summary>A row was stored.</summary>
+    /// <summary>Called for every stored row. Marks the key as ready if it has a value.</summary>
     public void OnStored(in RecordKey key, RowKind kind)
     {
         if (_keys.Count > 0 && kind != RowKind.None)
             Note(Promises.GateOf(key), kind);
     }
 
-    /// <summary>The key may have something left for the next one.</summary>
+    /// <summary>Marks a key as possibly having data for its next blocked client.</summary>
     public void Note(ulong key, RowKind kind)
     {
         if (_keys.ContainsKey(key))

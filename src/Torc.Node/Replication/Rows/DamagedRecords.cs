@@ -23,18 +23,19 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 public sealed class DamagedRecords
 {
-    /// <summary>Of one partition; those beyond it stay unreadable.</summary>
+    /// <summary>The maximum number of tracked keys per partition. Further keys stay unreadable.</summary>
     private const int KeysMax = 1_024;
 
     /// <summary>
-    /// Of the log. With more all become news again: then the disk is worn out, and its copies do not count.
+    /// The maximum number of tracked log offsets. At the limit the set is cleared, so every offset is a new discovery
+    /// again. Such a disk is worn out, and its replicas should stay out of sync.
     /// </summary>
     private const int PlacesMax = 65_536;
 
     private readonly Dictionary<ushort, List<Entry>> _partitions = [];
     private readonly HashSet<long> _places = [];
 
-    /// <summary>Each read asks.</summary>
+    /// <summary>Whether no damage is known. It is cached because every read checks it.</summary>
     public bool IsEmpty { get; private set; } = true;
 
     public void Met(in RecordKey key)
@@ -46,7 +47,7 @@ public sealed class DamagedRecords
             entries.Add(new Entry(key.Keyspace, key.Key.ToArray()));
     }
 
-    /// <summary>True when the place is news.</summary>
+    /// <summary>Records an unreadable log offset. Returns true if it is a new discovery.</summary>
     public bool Met(long place)
     {
         IsEmpty = false;
@@ -55,7 +56,9 @@ public sealed class DamagedRecords
         return _places.Add(place);
     }
 
-    /// <summary>The copy is complete: all that were met before the exchange and are still here are nobody's.</summary>
+    /// <summary>
+    /// Called when the replica has caught up. Keys that are still unreadable are lost, because no peer had them.
+    /// </summary>
     public void OnComplete(ushort partition)
     {
         foreach (Entry entry in _partitions.GetValueOrDefault(partition, []))
@@ -64,10 +67,10 @@ public sealed class DamagedRecords
 
     public bool IsLost(in RecordKey key) => Find(key) is { IsNobodys: true };
 
-    /// <summary>The key has another record, which can be read.</summary>
+    /// <summary>Called when a new, readable record has replaced the key's old record.</summary>
     public void OnStored(in RecordKey key) => Remove(key);
 
-    /// <summary>The record of a key was read at its place. True: it was not, before.</summary>
+    /// <summary>Called when a record was read successfully. Returns true if it had been unreadable before.</summary>
     public bool OnRead(in RecordKey key, long place)
     {
         bool wasKnown = Remove(key) | _places.Remove(place);

@@ -16,20 +16,20 @@ namespace Torc.Node.Replication.Rows;
 
 internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 {
-    /// <summary>(Keyspace, partition) pairs looked at in one tick.</summary>
+    /// <summary>The number of (keyspace, partition) pairs examined per tick.</summary>
     private const int PlacesPerTickMax = 16 * RowTrees.Keyspaces;
 
     private const int NumberBytesMax = 20;
 
     private readonly List<(byte[] Key, bool HasTotals, ExpiredParts Parts)> _expired = [];
-    // By key: one that waits behind another of its key would only run out of time there.
+    // The running deletes, by key. A second delete of a key would only time out behind the first.
     private readonly Dictionary<ulong, ExpiredParts> _inProgress = [];
     private int _position;
     private ulong _from;
     private int _visited;
-    private byte _keyspace; // of what is visited
+    private byte _keyspace; // the keyspace being scanned
 
-    /// <summary>Deletes under way; the shard counts them down when they end.</summary>
+    /// <summary>The number of deletes in progress.</summary>
     public int Outstanding { get; private set; }
 
     private ColdExpirySweep OnDisk => field ??= new ColdExpirySweep(shard, this);
@@ -42,7 +42,10 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out row);
     }
 
-    /// <summary>Removes what has expired in a transaction, which reports it to the key's feeds.</summary>
+    /// <summary>
+    /// Removes the expired data of a key that a change feed covers. It uses a transaction, which also writes the feed
+    /// entry.
+    /// </summary>
     public void DeleteCovered(byte keyspace, byte[] key, ExpiredParts parts)
     {
         ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
@@ -66,14 +69,15 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         shard.Emit(new NodeEvent(NodeEventKind.Expired, partition));
     }
 
-    /// <summary>Looks at a bounded number of records, beginning where the last call stopped.</summary>
+    /// <summary>Examines a bounded number of records, beginning where the last call stopped.</summary>
     public void Run()
     {
         OnDisk.OnTick();
         int budget = shard.Options.ExpiryRecordsPerTickMax;
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
         int lookedMax = Math.Min(places, PlacesPerTickMax * shard.View.Map.PartitionScale);
-        int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.Keyspaces); // the last bit ends a partition
+        // The extra bit is a sentinel that stops the skipping of unused keyspaces at the end of each partition.
+        int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.Keyspaces);
         for (int looked = 0; looked < lookedMax && budget > 0;)
         {
             if (Outstanding >= shard.Options.ExpiriesOutstandingMax)
@@ -102,13 +106,17 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             shard.Keys.SampleTtl(_keyspace, row.DeadlineMs - shard.Now.WallMs);
     }
 
-    /// <summary>Here, or in a data centre that has not been heard of for a while.</summary>
+    /// <summary>
+    /// Returns whether the row may be a counter with per-coordinator totals, either here or in a data center whose
+    /// writes have not arrived yet.
+    /// </summary>
     public static bool MayHaveTotals(Shard shard, in RowView row) =>
-        row.HasTotals || (shard.View.Map?.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true } && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
+        row.HasTotals || (shard.View.Map?.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
+            && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 
     private int LookAt(byte keyspace, ushort partition, int budget)
     {
-        // Most places have no key with a TTL, and that is the cheaper check.
+        // Most pairs have no key with a TTL, and that is the cheaper check.
         if (shard.Store.Counts(keyspace, partition).WithDeadline == 0 || !IsCoordinator(partition))
         {
             _from = 0;
@@ -131,8 +139,9 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         == Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSync(partition), isLocal: false);
 
     /// <summary>
-    /// A new deadline does not bring totals along, as it does a value, since others may add to theirs. So nobody
-    /// deletes them who does not know the newest deadline of each data centre.
+    /// Starts to remove a key's expired data. A counter with totals is deleted at EACH_QUORUM, because another data
+    /// center may have extended its TTL. Such an extension carries an ordinary value with it, but not the totals, which
+    /// other coordinators may still be incrementing.
     /// </summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals, ExpiredParts parts)
     {
@@ -141,7 +150,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             DeleteCovered(keyspace, key, parts);
             return;
         }
-        // From a register, and from a hash that goes on, a read takes out what has ended (Registers).
+        // For a linearizable key, or a hash that still has live fields, a read removes the expired data (see
+        // Registers).
         bool isByRead = !parts.EndsKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
         CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };

@@ -5,9 +5,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Removes the records below a flush watermark (<see cref="FlushWatermarks"/>) when their partition also has newer
-/// records and cannot be dropped in one step. They are already invisible; the sweep frees their space and corrects
-/// DBSIZE.
+/// Removes the records below a flush watermark, the version up to which FLUSHDB has deleted a database
+/// (<see cref="FlushWatermarks"/>), when their partition also has newer records and cannot be dropped in one step. They
+/// are already invisible; the sweep frees their space and corrects DBSIZE.
 /// </summary>
 /// <remarks>
 /// A row that is only partly older than the watermark is stored merged with it, which usually leaves a tombstone. Other
@@ -55,7 +55,7 @@ internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
         foreach (byte[] key in _coveredInPart)
         {
             if (!shard.Rows.TryStoreJoined(new RecordKey(keyspace, partition, key), _finished, shard.Outbox))
-                return; // the log takes nothing now: the same range again at the next tick
+                return; // the log is stalled, so retry this range on the next tick
         }
         _finished = null;
         _from = end;
@@ -63,7 +63,7 @@ internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
             shard.FlushWatermarks.SweepFinished();
     }
 
-    /// <summary>The range has been read; the next tick looks at it.</summary>
+    /// <summary>Keeps the completed disk read for the next tick's scan.</summary>
     public void Resume(ColdRead? finished)
     {
         _isParked = false;

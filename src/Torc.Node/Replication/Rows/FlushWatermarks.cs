@@ -21,7 +21,7 @@ internal readonly record struct FlushWatermark(Version Version, long EndOffset);
 
 internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
 {
-    // By keyspace and partition: read for each command.
+    // Indexed by database and partition, because every command reads a watermark.
     private readonly FlushWatermark[]?[] _watermarks = new FlushWatermark[KeyspaceSettings.UserKeyspacesMax][];
     private readonly List<int> _toSweep = [];
 
@@ -35,12 +35,12 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
         return floors != null && partition < floors.Length ? floors[partition] : default;
     }
 
-    /// <summary>The partition was flushed after a change got its name.</summary>
+    /// <summary>Returns whether the partition was flushed after the request ID was issued.</summary>
     public bool IsAbove(byte keyspace, ushort partition, RequestId change) => Of(keyspace, partition).Version.Stamp > change.Number;
 
     /// <summary>
-    /// A floor row was read or written. Drops the partition's records at once when all are older, else leaves them to
-    /// the sweep.
+    /// Raises a watermark after its row was read or written. The partition's records are dropped immediately if all of
+    /// them are older, and are otherwise left to the sweep.
     /// </summary>
     public void Raise(byte keyspace, ushort partition, Version version, long endOffset)
     {
@@ -63,7 +63,9 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
             _toSweep.Add(index);
     }
 
-    /// <summary>The next (keyspace, partition) that may hold records under its floor; false when none does.</summary>
+    /// <summary>
+    /// Gets the next database and partition that may have records below its watermark. Returns false if there is none.
+    /// </summary>
     public bool TryNextSweep(out byte keyspace, out ushort partition)
     {
         keyspace = 0;

@@ -20,7 +20,8 @@ internal sealed class GcFence(Shard shard)
     private bool _knowsEarlierEvictions;
 
     /// <summary>
-    /// Writes of peers at or below it are not taken; none for a partition whose floors all nodes have agreed.
+    /// Returns the fence: the version at or below which peers' writes are rejected. It is none if all nodes took part
+    /// in the partition's watermarks.
     /// </summary>
     public Version Of(ushort partition)
     {
@@ -29,10 +30,12 @@ internal sealed class GcFence(Shard shard)
         return _stamps[partition] == 0 ? Version.None : GcWatermarks.VersionOf(_stamps[partition]);
     }
 
-    /// <summary>This copy closes a stamp that another node does not.</summary>
+    /// <summary>Raises the fence, when this replica joins a watermark agreement that leaves out some node.</summary>
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);
 
-    /// <summary>Restores the fence from stored or inherited stamps that were agreed without gone nodes.</summary>
+    /// <summary>
+    /// Restores the fence from stored or inherited watermarks whose agreement left out permanently failed nodes.
+    /// </summary>
     public void Recall(ushort partition)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
@@ -44,8 +47,8 @@ internal sealed class GcFence(Shard shard)
     }
 
     /// <summary>
-    /// Whether a peer's write would add a value at or below the fence. What is held already, or covered by the floor,
-    /// is answered as ever.
+    /// Returns whether a peer's write would add a value at or below the fence. A write that is already stored, or that
+    /// the GC watermark covers, is handled normally.
     /// </summary>
     public bool Stops(in RecordKey key, in RowView delta, ColdRead? finished)
     {
@@ -59,18 +62,18 @@ internal sealed class GcFence(Shard shard)
         };
     }
 
-    /// <summary>What a read tells other replicas of this copy, as of now.</summary>
+    /// <summary>Returns this replica's current watermarks, which a read sends to the other replicas.</summary>
     public RequesterWatermarks? WatermarksToSend(ClusterMap map, ushort partition) =>
         map.Level >= ClusterLevel.FloorsOfMajorities && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.Floor, own.Proven) : null;
 
     /// <summary>
-    /// Whether this copy's row and the asker's may be merged. Otherwise one of the two copies was left out of a floor,
-    /// and is told so.
+    /// Returns whether this replica's row may be merged with the requester's. If either replica was left out of a
+    /// watermark, that replica is notified.
     /// </summary>
-    /// <param name="from">Who asks.</param>
-    /// <param name="partition">Of the key.</param>
-    /// <param name="asker">What it told.</param>
-    /// <param name="hasRecord">The key has one here.</param>
+    /// <param name="from">The requesting node.</param>
+    /// <param name="partition">The key's partition.</param>
+    /// <param name="asker">The watermarks that the requester sent.</param>
+    /// <param name="hasRecord">Whether this replica has a record of the key.</param>
     public bool MayAnswer(ushort from, ushort partition, in RequesterWatermarks asker, bool hasRecord)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
@@ -86,7 +89,10 @@ internal sealed class GcFence(Shard shard)
         return hasRecord;
     }
 
-    /// <summary>The log does not say which nodes took part in a cache's agreements, so all of them count.</summary>
+    /// <summary>
+    /// Restores all fences after a restart. With eviction enabled, every agreement raises the fence, because the log
+    /// does not record whether it left out any node.
+    /// </summary>
     private void RecallEarlierRuns()
     {
         _knowsEarlierRuns = true;

@@ -6,11 +6,11 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 internal interface IKeyListener
 {
-    /// <param name="key">Its name.</param>
-    /// <param name="author">The client of this node that changed it; 0: another one.</param>
-    /// <param name="outbox">Of the turn.</param>
+    /// <param name="key">The key that was written.</param>
+    /// <param name="author">The ID of the local client that wrote the key, or 0 for any other writer.</param>
+    /// <param name="outbox">Collects the shard's output, such as events, for the current batch of inputs.</param>
     void OnStored(ReadOnlySpan<byte> key, long author, Outbox outbox);
 
-    /// <summary>A keyspace of a partition was emptied.</summary>
+    /// <summary>Called when a database has been flushed in one partition.</summary>
     void OnFlushed(Outbox outbox);
 }

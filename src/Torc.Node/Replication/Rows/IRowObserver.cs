@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Rows;
 
 /// <summary>
 /// Data that is derived from a shard's rows, such as an index. The shard reports every change in the same step that
-/// makes it, so the derived data never lags behind an acknowledged write. All calls come within a turn of the shard.
+/// makes it, so the derived data never lags behind an acknowledged write. All calls are made under the shard's lock.
 /// <see cref="LocalRows"/> makes the calls for rows, through <see cref="RowObservers"/>.
 /// </summary>
 internal interface IRowObserver
@@ -16,7 +16,7 @@ internal interface IRowObserver
 
     /// <summary>A row was stored or deleted.</summary>
     /// <param name="key">The row's key.</param>
-    /// <param name="row">The row as it is now. Of a large row, only the metadata is present.</param>
+    /// <param name="row">The new row. For a large row, only the metadata is present.</param>
     /// <param name="hasSameContent">Only the expiry time has changed.</param>
     void OnStored(in RecordKey key, in RowView row, bool hasSameContent);
 

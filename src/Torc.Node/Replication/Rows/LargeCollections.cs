@@ -12,12 +12,13 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class LargeCollection(LargeRow row) : ILargeRow
 {
     /// <summary>
-    /// A chunked row that has to be loaded whole stays this long after its last use, if memory allows.
+    /// How long a chunked row that can only be loaded in full stays in memory after its last use, if memory allows.
     /// </summary>
     private const int StaysMs = 5_000;
 
     /// <summary>
-    /// It stays this long after a task has worked on it, so that those who waited for a load get their turn.
+    /// How long a row is pinned in memory after a task has worked on it, so that the requests that waited for its load
+    /// can run.
     /// </summary>
     private const int PinnedMs = 250;
 
@@ -66,7 +67,7 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 /// </param>
 public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytesMin) : ILargeRowMaker
 {
-    /// <summary>From about here on a change of a page costs less than a copy of the row.</summary>
+    /// <summary>The approximate size from which editing one page is cheaper than copying the row.</summary>
     public const int RowBytesMin = 16 * 1024;
 
     public int BytesMin => rowBytesMin;
@@ -79,7 +80,8 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
     {
-        large = RowView.TryDecode(Version.FromNumber(version), row, out RowView view) && LargeRow.TryMake(view, out LargeRow? made) ? new LargeCollection(made) : null;
+        large = RowView.TryDecode(Version.FromNumber(version), row, out RowView view)
+            && LargeRow.TryMake(view, out LargeRow? made) ? new LargeCollection(made) : null;
         return large is not null;
     }
 }

@@ -3,6 +3,10 @@
 // from a repair. A write is checked against Promises, merged with the stored row, and appended to the log (ShardStore).
 // Rows are merged instead of overwritten, so writes can arrive twice or in any order.
 //
+// A promise, as in Paxos, commits this replica to rejecting older writes of a key. The outbox collects the output of
+// the shard's current turn (batch of inputs), and its barrier is the log offset that must be durable before that output
+// is sent.
+//
 // Invariants:
 //
 //   - Callers see every row merged with a delete at its partition's flush watermark (FlushWatermarks), so FLUSHDB
@@ -32,7 +36,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 internal sealed class LocalRows(
-    ShardStore store, FlushWatermarks floors, RowTrees trees, GcWatermarks garbage, SyncState completeness, Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows parted,
+    ShardStore store, FlushWatermarks floors, RowTrees trees, GcWatermarks garbage, SyncState completeness,
+    Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows parted,
     KeyLocks locks)
 {
     private bool _isReplicated; // the write being applied is already on other nodes
@@ -56,7 +61,7 @@ internal sealed class LocalRows(
 
     public required OutboxTracker Outboxes { get; init; }
 
-    /// <summary>Null until a database with a feed has expiring keys on disk.</summary>
+    /// <summary>Null until a database with a change feed has expiring keys on disk.</summary>
     public ColdExpirySweep? ColdExpiries { private get; set; }
 
     public required WatchedWrites Watched { get; init; }
@@ -107,18 +112,21 @@ internal sealed class LocalRows(
         Read(key, finished, outbox, out row, out _, out cold);
 
     /// <summary>
-    /// Also returns the record, which saves a second lookup when the row is written in the same turn.
+    /// Reads the local row and also returns its record, which saves a second lookup when the row is written in the same
+    /// turn.
     /// </summary>
     /// <param name="key">The row's key.</param>
     /// <param name="finished">The disk read that the caller waited for, if any.</param>
-    /// <param name="outbox">Its barrier is raised to cover the record.</param>
+    /// <param name="outbox">The outbox, whose barrier is raised to cover the record.</param>
     /// <param name="row">The row.</param>
     /// <param name="record">The record that holds the row.</param>
     /// <param name="cold">The disk read to wait for, if the outcome is Cold.</param>
     /// <param name="forPart">
     /// Some bytes of the value will change, so a long string is worth splitting into blocks.
     /// </param>
-    public FindOutcome Read(scoped in RecordKey key, ColdRead? finished, Outbox outbox, out RowView row, out RecordView record, out ColdRead? cold, bool forPart = false)
+    public FindOutcome Read(
+        scoped in RecordKey key, ColdRead? finished, Outbox outbox, out RowView row, out RecordView record,
+        out ColdRead? cold, bool forPart = false)
     {
         FindOutcome outcome = store.Find(key, finished, out record, out cold);
         if (outcome != FindOutcome.Found || !_damaged.IsEmpty || !TryDecodeSmall(record, out row))
@@ -166,7 +174,10 @@ internal sealed class LocalRows(
         {
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
-            bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json && (forPart || row.Kind != RowKind.String) : record.Large is null;
+            bool isToBeLarge = row.Large is null
+                ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json
+                && (forPart || row.Kind != RowKind.String)
+                : record.Large is null;
             isToBeLarge &= isRow && IsDataKeyspace(key.Keyspace);
             if (isToBeLarge && store.TryEnlarge(key, record))
             {
@@ -258,7 +269,7 @@ internal sealed class LocalRows(
         return applied;
     }
 
-    /// <summary>Applies such a delta to a row that was just read.</summary>
+    /// <summary>Applies a delta that other replicas already have to a row that was just read.</summary>
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox)
     {
         _isReplicated = true;
@@ -323,7 +334,9 @@ internal sealed class LocalRows(
     private bool IsPromised(in RecordKey key, in RowView delta, in RowView current, Outbox outbox, out ApplyResult refused)
     {
         // Counter totals from other coordinators can be merged at any time, so promises do not apply to them.
-        bool isFree = promises.IsEmpty || delta.HasTotals || (delta.MaxVersion <= current.MaxVersion && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
+        bool isFree = promises.IsEmpty || delta.HasTotals
+            || (delta.MaxVersion <= current.MaxVersion
+            && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
         Version promised = isFree ? Version.None : promises.Of(key);
         refused = new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
         // Nor do they apply to a write that another data center has already acknowledged by itself.
@@ -333,7 +346,8 @@ internal sealed class LocalRows(
         return true;
     }
 
-    private static bool IsEviction(in RowView delta, in RowView current) => delta.MaxVersion == current.MaxVersion && IsTombstone(delta) && !IsTombstone(current);
+    private static bool IsEviction(in RowView delta, in RowView current) =>
+        delta.MaxVersion == current.MaxVersion && IsTombstone(delta) && !IsTombstone(current);
 
     /// <summary>
     /// Merges into an absent or corrupt row. Unlike a row that was read, it is not yet merged with the flush watermark.
@@ -357,7 +371,9 @@ internal sealed class LocalRows(
             return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
         bool isDamaged = found == FindOutcome.Damaged;
         if (!IsDataKeyspace(key.Keyspace) || !(isDamaged || HasNoRecord(key, current)))
-            return isDamaged ? MergeWithFlushWatermark(key, fetched, record.Place, outbox) with { WasDamaged = true } : Apply(key, fetched, current, record.Place, outbox);
+            return isDamaged
+                ? MergeWithFlushWatermark(key, fetched, record.Place, outbox) with { WasDamaged = true }
+                : Apply(key, fetched, current, record.Place, outbox);
         if (IsPromised(key, fetched, current, outbox, out ApplyResult refused))
             return refused;
         ulong floor = garbage.InEffect(key.Partition);
@@ -441,7 +457,8 @@ internal sealed class LocalRows(
         FindOutcome found = Read(key, finished, outbox, out RowView row, out RecordView record, out _);
         return found switch
         {
-            FindOutcome.Found => row.Large is not null || row.Encoded.SequenceEqual(record.Row) || Store(key, record.Place, row, row, outbox) == ApplyOutcome.Applied,
+            FindOutcome.Found => row.Large is not null || row.Encoded.SequenceEqual(record.Row)
+                || Store(key, record.Place, row, row, outbox) == ApplyOutcome.Applied,
             FindOutcome.Cold => false,
             _ => true,
         };
@@ -478,8 +495,8 @@ internal sealed class LocalRows(
     /// <param name="delta">The change to merge.</param>
     /// <param name="current">The current row.</param>
     /// <param name="counted">The row as the Merkle tree has it, which is absent for a delete without a record.</param>
-    /// <param name="place">The place of the current record.</param>
-    /// <param name="outbox">Its barrier is raised to cover the new record.</param>
+    /// <param name="place">The position of the current record in the store.</param>
+    /// <param name="outbox">The outbox, whose barrier is raised to cover the new record.</param>
     private ApplyResult Merge(in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordPlace place, Outbox outbox)
     {
         _merged.Clear();
@@ -537,7 +554,7 @@ internal sealed class LocalRows(
         if (outcome == MergeOutcome.TookRight)
             row = tombstone;
         else if (outcome == MergeOutcome.Combined && !RowView.TryDecode(max, _joined.Written, out row))
-            throw new InvariantException("a row joined with its floor does not decode");
+            throw new InvariantException("a row merged with its flush watermark does not decode");
     }
 
     /// <summary>Called when the partition has caught up, and no corruption was found during the exchange.</summary>

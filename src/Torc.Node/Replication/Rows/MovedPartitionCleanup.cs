@@ -18,7 +18,10 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 internal sealed class MovedPartitionCleanup(Shard shard)
 {
-    /// <summary>The move resumes after the drop, so the replicas first get time to collect their tombstones.</summary>
+    /// <summary>
+    /// The delay before the partial replica of a postponed move is dropped. The move resumes after the drop, so the
+    /// current replicas first get time to collect their tombstones.
+    /// </summary>
     private const int DropPutOffAfterMs = 15_000;
 
     private ClusterMap? _map;

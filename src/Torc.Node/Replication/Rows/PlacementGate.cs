@@ -17,14 +17,15 @@ namespace Torc.Node.Replication.Rows;
 
 internal sealed class PlacementGate(Shard shard)
 {
-    /// <summary>A map is sent to one peer, or asked of it, at most once in this time.</summary>
+    /// <summary>The minimum interval between sending the map to a peer, or requesting it from a peer.</summary>
     private const int RepeatMs = 200;
 
     private readonly Dictionary<ushort, long> _mapSentAt = [];
     private readonly Dictionary<ushort, long> _asked = [];
 
     /// <summary>
-    /// Whether to handle a request now; if not, it was dropped or parked, and one side hears of the newer map.
+    /// Returns whether to handle a request now. If not, the request has been dropped or parked, and the node with the
+    /// older map gets the newer one.
     /// </summary>
     public bool Admits(ushort from, in PeerMessage message)
     {
@@ -44,7 +45,8 @@ internal sealed class PlacementGate(Shard shard)
     }
 
     /// <summary>
-    /// A forwarder whose map of this partition is older than ours learns of it; what it sent is run, or sent on.
+    /// Returns whether the sender of a forwarded request has an outdated map of the partition, and if so sends it the
+    /// current map. The request is still run or forwarded again.
     /// </summary>
     public bool IsStale(ushort from, in PeerMessage message)
     {
@@ -54,7 +56,9 @@ internal sealed class PlacementGate(Shard shard)
         return isStale;
     }
 
-    /// <summary>Whether both sides have the same epoch. If not, one side hears of the newer map.</summary>
+    /// <summary>
+    /// Returns whether both nodes have the same epoch. If not, the node with the older map gets the newer one.
+    /// </summary>
     public bool Agrees(ushort from, ushort partition, ulong epoch)
     {
         ulong own = EpochOf(partition);

@@ -1,4 +1,5 @@
-// Stores the rows that an exchange fetches, also when their keys are promised.
+// Stores the rows that a repair exchange fetches, even when their keys have a Paxos promise (a commitment to reject
+// older writes).
 //
 // A replica accepts no row below a promise, because the operation that holds the promise may not have seen the row.
 // Waiting for the promise to end is not enough: a blocked client or a read-only transaction renews its promise
@@ -24,7 +25,10 @@ internal sealed class PromisedRows(Shard shard) : IRequestOwner
 {
     private readonly HashSet<ulong> _beingRead = [];
 
-    /// <summary>Merges a fetched row. The outcome is <see cref="ApplyOutcome.Promised"/> if it must wait.</summary>
+    /// <summary>
+    /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.Promised"/> if it must wait. A row at or below
+    /// <paramref name="doubtedBelow"/> may be deleted data, and is accepted only if this replica has the key.
+    /// </summary>
     public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished)
     {
         ApplyResult applied = shard.Rows.Restore(key, fetched, doubtedBelow, finished, shard.Outbox);

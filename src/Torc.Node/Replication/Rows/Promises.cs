@@ -11,8 +11,8 @@
 // still be on some replica and surface later, so no read-modify-write is accepted below an expired promise
 // (ExpiredPromises).
 //
-// Promises are not logged one by one. The log holds a single timestamp above all of them, which is written ahead of
-// need so that few promises have to wait for the disk:
+// Promises are not logged one by one. The log holds a single timestamp above all of them (the reservation), which is
+// written ahead of need so that few promises have to wait for the disk:
 //
 //   record  | format u8 | stamp u64 |     in the local keyspace, named "promised"
 
@@ -49,7 +49,7 @@ internal sealed class Promises : IResumable
     private readonly ShardStore _store;
     private readonly KeyLocks _locks;
     private readonly long _lifeMicros;
-    private Dictionary<ulong, Version> _recent = [], _older = []; // by gate key; colliding keys share a promise
+    private Dictionary<ulong, Version> _recent = [], _older = []; // by key hash; colliding keys share a promise
     private readonly Dictionary<ulong, Version> _pinned = [];
     private readonly Dictionary<ulong, Bypass> _bypassed = [];
     private readonly ExpiredPromises _expired = new();
@@ -64,7 +64,7 @@ internal sealed class Promises : IResumable
     /// <param name="store">The shard's store.</param>
     /// <param name="disk">The shard's disk, which is read synchronously.</param>
     /// <param name="options">The node's options.</param>
-    /// <param name="locks">A locked key cannot be promised.</param>
+    /// <param name="locks">The transaction locks, because a locked key cannot be promised.</param>
     public Promises(ShardStore store, IDisk disk, NodeOptions options, KeyLocks locks)
     {
         _store = store;
@@ -100,7 +100,9 @@ internal sealed class Promises : IResumable
         return _pinned.Count == 0 ? Unpinned(gate) : Version.Max(Unpinned(gate), _pinned.GetValueOrDefault(gate));
     }
 
-    /// <summary>A write asks for its key's promise several times, so the last answer is remembered.</summary>
+    /// <summary>
+    /// Returns the key's expiring promise. A write looks it up several times, so the last result is cached.
+    /// </summary>
     private Version Unpinned(ulong gate)
     {
         if (_last.Gate == gate)
@@ -117,7 +119,9 @@ internal sealed class Promises : IResumable
         _last = (gate, promised);
     }
 
-    /// <summary>While eviction is on: commands with a promise from this timestamp on may still be running.</summary>
+    /// <summary>
+    /// The timestamp from which a promise's command may still be running. Null unless eviction is enabled.
+    /// </summary>
     public ulong? ProtectsValuesFrom { get; set; }
 
     /// <summary>
@@ -141,7 +145,9 @@ internal sealed class Promises : IResumable
     /// The lowest version that a read-modify-write of the key may have. A current promise is above the key's expired
     /// ones.
     /// </summary>
-    public Version MinUpdateVersion(in RecordKey key) => Version.Max(Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateOf(key)), _expired.Of(key.Partition));
+    public Version MinUpdateVersion(in RecordKey key) => Version.Max(
+        Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateOf(key)),
+        _expired.Of(key.Partition));
 
     /// <summary>An upper bound on the key's promises that are no longer tracked individually.</summary>
     public Version ExpiredBound(in RecordKey key) =>
@@ -287,6 +293,7 @@ internal sealed class Promises : IResumable
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
+    /// <summary>Returns the gate key: the hash of a key and its keyspace, which indexes per-key state.</summary>
     internal static ulong GateOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
 
     private sealed class Bypass(ushort partition)

@@ -22,25 +22,30 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
     private ulong _from, _to;
     private bool _foundNewDamage;
 
-    /// <summary>Encoded as in <see cref="ScanReply"/>.</summary>
+    /// <summary>The listed rows, encoded as in <see cref="ScanReply"/>.</summary>
     public ReadOnlySpan<byte> Entries => _entries.Written;
 
     public int Count { get; private set; }
 
-    /// <summary>Where the range ends, exclusive; 0: the hash space is finished.</summary>
+    /// <summary>The exclusive end of the scanned range, or 0 if the scan reached the end of the hash space.</summary>
     public ulong End { get; private set; }
 
-    /// <summary>Records of the range, or near it, cannot be read. On a copy that counts they are nobody's.</summary>
+    /// <summary>
+    /// Whether records in or near the range are unreadable. If this replica is in sync, no other replica has their data
+    /// either.
+    /// </summary>
     public bool MetDamage { get; private set; }
 
-    /// <summary>Only keys that match it are listed, when there is one.</summary>
+    /// <summary>An optional pattern that keys must match to be listed.</summary>
     public GlobPattern? Pattern { get; init; }
 
     public bool HasPattern => Pattern is not null;
 
     public bool Wants(ReadOnlySpan<byte> key) => Pattern?.Matches(key) ?? true;
 
-    /// <summary>Scans for a client. Cold without a read means that the caller must retry on the next tick.</summary>
+    /// <summary>
+    /// Scans for a client. If the outcome is Cold but no disk read is returned, the caller must retry on the next tick.
+    /// </summary>
     public ScanOutcome Run(
         byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold)
     {
@@ -50,7 +55,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
             : Run(keyspace, partition, from, 0, budget, finished, out cold);
     }
 
-    /// <param name="to">The range ends here at the latest, exclusive; 0: it may go on to the greatest hash.</param>
+    /// <param name="to">The exclusive upper bound of the hash range, or 0 for no bound.</param>
     public ScanOutcome Run(byte keyspace, ushort partition, ulong from, ulong to, int budget, ColdRead? finished, out ColdRead? cold)
     {
         _to = to;
@@ -92,8 +97,8 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
     }
 
     /// <summary>
-    /// About how many rows lie in the range, and a few more. So the scan of a narrow range neither looks nor reads from
-    /// disk far beyond its end.
+    /// Estimates the number of rows in the range, with a margin, so that the scan of a narrow range does not read far
+    /// beyond its end.
     /// </summary>
     private int RowsExpected(byte keyspace, ushort partition, ulong from, ulong to)
     {
@@ -103,7 +108,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
         return RowsExpectedMin + (int)(share * 1.5 * shard.Store.Counts(keyspace, partition).Records);
     }
 
-    /// <summary>The range as an exchange compares it.</summary>
+    /// <summary>Copies the result into the sorted listing that a repair exchange compares.</summary>
     public void CopyTo(RangeListing listing)
     {
         listing.Clear();

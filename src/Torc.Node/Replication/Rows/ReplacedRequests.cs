@@ -65,7 +65,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         return false;
     }
 
-    /// <summary>A row is collected. Most are far too old for their changes to run again, and may be millions.</summary>
+    /// <summary>
+    /// Remembers the request IDs of a garbage-collected row, only if it is recent. There may be millions of such rows,
+    /// and most are far too old for their requests to be retried.
+    /// </summary>
     public void AddIfRecent(in RecordKey key, in RowView row)
     {
         if (_wallMs - row.MaxVersion.WallMs < Math.Max(lifeMicros, clientsLifeMicros) / Instant.MicrosPerMs)
@@ -83,7 +86,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         return true;
     }
 
-    /// <summary>Forgets a first attempt that no replica has stored. A retry's reply differs by its tag.</summary>
+    /// <summary>
+    /// Forgets a first attempt that no replica has stored. A retry's record is kept, because its reply is tagged with a
+    /// version and so does not match.
+    /// </summary>
     public void Withdraw(ulong gate, RequestId id, ReadOnlySpan<byte> reply)
     {
         if (_answers.TryGetValue((gate, id), out Record known) && reply.SequenceEqual(known.Answer))
@@ -101,9 +107,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowChanges.RulesOut(newer, change.Answer);
 
     /// <summary>
-    /// A client's ID lives longer than a row's record of a plain write. So if the ID is old and a newer row lacks it,
-    /// a plain write may have come in between although the row does not show it. The row's version says nothing about
-    /// its age, because an update that skips the read keeps the timestamp.
+    /// Returns whether an unrecorded plain write may have removed the ID. A client-supplied ID lives longer than a
+    /// row's record of a plain write. So if the ID is old and a newer row lacks it, a plain write may have come in
+    /// between although the row does not show it. The row's version says nothing about its age, because an update that
+    /// skips the read keeps the timestamp.
     /// </summary>
     private bool MayFollowUnrecordedWrite(in RowChange change, in RowView newer)
     {

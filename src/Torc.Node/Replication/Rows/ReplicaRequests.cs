@@ -14,9 +14,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// The replica's side of the protocols: applies writes, gives promises, stores hints, and answers reads, scans and
-/// repair requests for other nodes. Messages come from <see cref="PeerInputs"/>, pass the <see cref="PlacementGate"/>,
-/// and work on <see cref="LocalRows"/>.
+/// The replica's side of the protocols: applies writes, gives Paxos promises, stores hints, and answers reads, scans
+/// and repair requests for other nodes. Messages come from <see cref="PeerInputs"/>, pass the
+/// <see cref="PlacementGate"/>, and work on <see cref="LocalRows"/>.
 /// </summary>
 /// <remarks>
 /// An answer about a row is gated: it leaves only when the log is durable past that row, so a coordinator never counts
@@ -89,7 +89,9 @@ internal sealed class ReplicaRequests(Shard shard)
         if (isOfMember)
             Handle(passed.Coordinator, new PeerMessage(PeerMessageKind.Write, message.Partition, message.Epoch, passed.WriteBody), null);
         else
-            shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: isValid ? "a write passed on for no member" : "malformed PassedWrite"));
+            shard.Emit(new NodeEvent(
+                NodeEventKind.PeerRefused, message.Partition, Node: from,
+                Detail: isValid ? "relayed write from an unknown coordinator" : "malformed PassedWrite"));
     }
 
     /// <summary>Defers a message until the write batches that have locked its keys are resolved.</summary>
@@ -129,7 +131,10 @@ internal sealed class ReplicaRequests(Shard shard)
             : holder;
     }
 
-    /// <summary>Whether a replica begins to catch up. It inherits no locks, so it has to wait them out.</summary>
+    /// <summary>
+    /// Returns whether the message starts a replica's catch-up. That replica inherits no locks, so it has to wait until
+    /// they are released.
+    /// </summary>
     private static bool IsCatchUp(in PeerMessage message) => message.Kind == PeerMessageKind.TreeRoots
         && TreeRootsMessage.TryRead(message.Body, out TreeRootsMessage roots) && roots.WantsPromises;
 
@@ -232,7 +237,9 @@ internal sealed class ReplicaRequests(Shard shard)
     /// newer.
     /// </summary>
     private Version NewestFor(in RecordKey key, in RowView row) =>
-        Version.Max(Version.Max(shard.Promises.MinUpdateVersion(key), Fence.Of(key.Partition)), LocalRows.IsUnstampedDelete(row) ? row.MaxVersion.Next : row.MaxVersion);
+        Version.Max(
+            Version.Max(shard.Promises.MinUpdateVersion(key), Fence.Of(key.Partition)),
+            LocalRows.IsUnstampedDelete(row) ? row.MaxVersion.Next : row.MaxVersion);
 
     /// <summary>
     /// Applies a write that is sent as a difference from the previous row, which this replica may lack.
@@ -250,7 +257,7 @@ internal sealed class ReplicaRequests(Shard shard)
         else if (newest > (edit.IsPromised ? edit.Version : edit.Last) && row.MaxVersion != edit.Version)
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Promised, false, newest, false, null));
         else if (row.Large is not null && row.MaxVersion == edit.Version)
-            // A repair came first.
+            // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
         else if (edit.TryApplyTo(row, _edited, out RowView delta))
             AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Place, shard.Outbox));
@@ -387,7 +394,9 @@ internal sealed class ReplicaRequests(Shard shard)
             case PromiseOutcome.Given:
                 return TryRead(from, message, read, promise, finished);
             case PromiseOutcome.Preempted:
-                ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true, shard.Promises.MinUpdateVersion(key));
+                ReadReply.WriteFailure(
+                    shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true,
+                    shard.Promises.MinUpdateVersion(key));
                 return true;
             default:
                 if (!TryPark(from, message, cold))
@@ -433,7 +442,9 @@ internal sealed class ReplicaRequests(Shard shard)
         }
         if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
             shard.Store.Cache.CountUse(key.Hash);
-        bool mayHaveForgotten = read.MindsFlush && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.Change) && !RowChanges.TryFind(row.Changes, promise.Change, out _);
+        bool mayHaveForgotten = read.MindsFlush
+            && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.Change)
+            && !RowChanges.TryFind(row.Changes, promise.Change, out _);
         // Reading the row may have revealed that it was replaced. An empty reply means that the outcome is unknown.
         if (shard.ReplacedRequests.TryFind(key, row, promise.Change, out byte[] answer) || mayHaveForgotten)
             ReadReply.WriteMade(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
@@ -532,7 +543,8 @@ internal sealed class ReplicaRequests(Shard shard)
 
     private bool TryWatermark(ushort from, in PeerMessage message)
     {
-        bool isValid = WatermarkMessage.TryRead(message.Body, out WatermarkMessage floor) && shard.View.IsFormed && message.Partition < shard.ClusterPartitionCount;
+        bool isValid = WatermarkMessage.TryRead(message.Body, out WatermarkMessage floor) && shard.View.IsFormed
+            && message.Partition < shard.ClusterPartitionCount;
         if (!isValid)
             return false;
         shard.Tombstones.Participant.OnMessage(from, floor, message.Partition);

@@ -22,7 +22,8 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int partitions)
 {
     /// <summary>
-    /// A copy whose trees damage has dropped so often is caught up by listing, without waiting for them.
+    /// After damage has discarded a partition's trees more than this many times, the replica catches up by listing rows
+    /// instead of waiting for new trees.
     /// </summary>
     private const int DropsMax = 2;
 
@@ -38,7 +39,9 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     private RowHashBatch Hashes => field ??= new RowHashBatch(_differences);
 
-    /// <summary>Keyspaces whose rows are replicated: the databases, the outboxes and the system's.</summary>
+    /// <summary>
+    /// The number of replicated keyspaces: the databases, the change feeds' outboxes, and the system keyspace.
+    /// </summary>
     public const int Keyspaces = KeyspaceSettings.DataKeyspacesMax + 1;
 
     public static byte KeyspaceAt(int index) =>
@@ -64,7 +67,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         Array.Clear(_trees);
     }
 
-    /// <summary>Reads what a row adds to its tree, which is nothing while trees are off.</summary>
+    /// <summary>Reads a row's contribution to its tree's hash, which is empty while trees are off.</summary>
     public void ReadHash(in RecordKey key, in RowView row, out RowHashInput hash)
     {
         if (IsCompared(key.Keyspace))
@@ -73,7 +76,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
             hash = default;
     }
 
-    /// <summary>The record of a key was stored.</summary>
+    /// <summary>Updates the tree after a key's record was stored.</summary>
     public void Changed(in RecordKey key, in RowHashInput before, in RowHashInput after)
     {
         if (!IsCompared(key.Keyspace))
@@ -89,21 +92,25 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         }
     }
 
-    /// <summary>The record of a key is gone; <paramref name="before"/> is what it added.</summary>
+    /// <summary>
+    /// Updates the tree after a key's record was removed. <paramref name="before"/> is its old contribution.
+    /// </summary>
     public void Removed(in RecordKey key, in RowHashInput before)
     {
         if (IsCompared(key.Keyspace) && HasTree(key))
             Defer(key, before, default);
     }
 
-    /// <summary>The tree with all changes so far. Find it again after any row has changed.</summary>
+    /// <summary>Returns the tree with all changes so far applied. Call it again after any row has changed.</summary>
     public PartitionTree? Find(byte keyspace, ushort partition)
     {
         ApplyDeferred();
         return _trees[IndexOf(keyspace)]?[partition];
     }
 
-    /// <summary>False: there are rows, and no tree of them now. A null tree: there are no rows.</summary>
+    /// <summary>
+    /// Gets a tree, which is null if there are no rows. Returns false if there are rows but their tree is not built.
+    /// </summary>
     public bool TryGetTree(byte keyspace, ushort partition, out MerkleTree? tree)
     {
         PartitionTree? entry = Find(keyspace, partition);
@@ -112,7 +119,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     }
 
     /// <summary>
-    /// Every keyspace of the partition can be compared by tree, or there is no use in waiting for that.
+    /// Returns whether all of the partition's trees are built, or waiting for them would be pointless.
     /// </summary>
     public bool IsReady(ushort partition)
     {
@@ -126,7 +133,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         return true;
     }
 
-    /// <summary>Whether a scan has to make a tree, or a deeper one.</summary>
+    /// <summary>Returns whether the tree is missing, or too shallow for its number of rows.</summary>
     public bool NeedsBuild(byte keyspace, ushort partition)
     {
         long rows = store.Counts(keyspace, partition).Records;
@@ -140,13 +147,13 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         return tree;
     }
 
-    /// <summary>The floor rose, so that rows look different, or are gone, without having changed.</summary>
+    /// <summary>Discards the tree, because a flush has hidden or altered rows without writing them.</summary>
     public void OnFlushWatermarkRaised(byte keyspace, ushort partition) => Drop(keyspace, partition);
 
-    /// <summary>The rows are gone from this node.</summary>
+    /// <summary>Discards the tree after the partition's rows were dropped from this node.</summary>
     public void OnDropped(byte keyspace, ushort partition) => Drop(keyspace, partition);
 
-    /// <summary>A record cannot be read: what it added is not known.</summary>
+    /// <summary>Discards the tree, because the hash of an unreadable record is unknown.</summary>
     public void OnDamaged(byte keyspace, ushort partition)
     {
         if (!IsCompared(keyspace))
@@ -156,7 +163,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         Drop(keyspace, partition);
     }
 
-    /// <summary>A record that could not be read was read after all: whether the tree has it is not known.</summary>
+    /// <summary>Discards the tree, because it may or may not include a record that has become readable again.</summary>
     public void OnReadable(byte keyspace, ushort partition) => Drop(keyspace, partition);
 
     public void OnDamaged(ushort partition)
@@ -167,7 +174,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     public void OnCaughtUp(ushort partition) => _drops[partition] = 0;
 
-    /// <summary>Hints are this node's own: no other has the same.</summary>
+    /// <summary>Returns whether a keyspace has trees. Hints have none, because they are not replicated.</summary>
     private bool IsCompared(byte keyspace) => IsOn && keyspace != KeyspaceSettings.HintsId;
 
     private static int IndexOf(byte keyspace) => Math.Min((int)keyspace, KeyspaceSettings.DataKeyspacesMax);

@@ -7,8 +7,9 @@ using Torc.Storage.Disk;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Prepares a shard from its recovered log before it serves: loads the flush watermarks, and moves the clock past every
-/// stored version. It reads the disk synchronously, because nothing else is running yet.
+/// Prepares a shard from its recovered log before it serves: loads the flush watermarks (the versions up to which
+/// FLUSHDB has deleted data), and moves the clock past every stored version. It reads the disk synchronously, because
+/// nothing else is running yet.
 /// </summary>
 /// <remarks>
 /// An unreadable flush watermark takes its partition out of sync, because flushed rows would reappear. Before the
@@ -49,7 +50,8 @@ internal static class ShardRecovery
     }
 
     /// <summary>
-    /// Finds a record, on disk if need be; <paramref name="finished"/> is the read that brought it, or null.
+    /// Finds a record, reading the disk synchronously if necessary. <paramref name="finished"/> is that disk read, or
+    /// null.
     /// </summary>
     internal static FindOutcome Find(ShardStore store, IDisk disk, in RecordKey key, out RecordView record, out ColdRead? finished)
     {

@@ -42,25 +42,29 @@ internal sealed class SyncState : IResumable
     }
 
     /// <summary>
-    /// One flag per partition of the cluster. Other threads may look at it: the array stays, its bools change.
+    /// The in-sync flag of each partition of the cluster. Other threads may read it, because the array is updated in
+    /// place and never replaced.
     /// </summary>
     public bool[] Flags { get; }
 
-    /// <summary>The same for replicas that count only toward the local levels. These flags are not stored.</summary>
+    /// <summary>
+    /// The flags of replicas that are in sync only within their data center, and so count only toward the local
+    /// consistency levels. These flags are not stored.
+    /// </summary>
     public bool[] LocalFlags { get; }
 
-    /// <summary>This run and those before it, of which the log that it found knows.</summary>
+    /// <summary>The current process run, and the earlier runs recorded in the log.</summary>
     public LogRuns Runs { get; private set; }
 
     /// <summary>
-    /// Where the record ends in the log by which peers may be told of this run; before it was appended the greatest
-    /// number. Read by other threads.
+    /// The log offset that must be durable before this run is advertised to peers, or <see cref="long.MaxValue"/> until
+    /// the record has been appended. Thread-safe.
     /// </summary>
     public long RunsEndOffset => Volatile.Read(ref _runsEndOffset);
 
     /// <summary>
-    /// When there is a peer to tell how far the log has come, it is told once the log says so: a run that told nobody
-    /// leaves no trace there.
+    /// Marks this run as advertised once a peer is up. The mark is logged before the peer learns the log's position, so
+    /// a run without it is unknown to all peers, and can be dropped from the history.
     /// </summary>
     public void OnTick(ClusterView view)
     {
@@ -71,7 +75,10 @@ internal sealed class SyncState : IResumable
         }
     }
 
-    /// <summary>Judges what the last run left. The caller saves and flushes before it serves.</summary>
+    /// <summary>
+    /// Determines from the previous run's log which replicas are still in sync. The caller must save and flush the
+    /// result before it serves.
+    /// </summary>
     public static SyncState Open(ShardStore store, IDisk disk, Durability durability, int partitionCount, RecoveryReport report, ulong incarnation)
     {
         var completeness = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
@@ -80,7 +87,7 @@ internal sealed class SyncState : IResumable
         if (known && proved)
             complete!.CopyTo(completeness.Flags, 0);
         completeness.IsProved = known && proved;
-        // Without damage what is left of the log is all up to some moment.
+        // An undamaged log is complete up to some point in time, even if its tail is lost.
         if (known && report.Damages.Count == 0)
             complete!.CopyTo(completeness._wasInSync, 0);
         return completeness;
@@ -97,11 +104,12 @@ internal sealed class SyncState : IResumable
         log.AddOwn(Key, row.Written);
     }
 
-    /// <summary>The log proved that it is whole, and copies that counted at its end do.</summary>
+    /// <summary>Whether the log is proved complete, so that replicas that were in sync at its end still are.</summary>
     public bool IsProved { get; private set; }
 
     /// <summary>
-    /// The copy was complete at some moment of the last run, and nothing is missing that was in its log then.
+    /// Returns whether the replica was in sync at some point of the previous run, and the log is intact up to that
+    /// point.
     /// </summary>
     public bool LacksOnlyLogTail(int partition) => _wasInSync[partition];
 
@@ -116,8 +124,8 @@ internal sealed class SyncState : IResumable
     }
 
     /// <summary>
-    /// Appends the record when something changed; called at the end of a turn. Tried again next turn when the log takes
-    /// nothing now.
+    /// Appends the record if it has changed. The shard calls this after each batch of inputs, so a write that the log
+    /// refuses is retried.
     /// </summary>
     public void Save(Shard shard)
     {
@@ -133,7 +141,7 @@ internal sealed class SyncState : IResumable
 
     private void Save(Shard shard, ColdRead? finished)
     {
-        // The store wants a key found before it is put.
+        // The store requires a Find of the key before a Put.
         FindOutcome found = _store.Find(Key, finished, out _, out ColdRead? cold);
         _finished = null;
         if (found == FindOutcome.Cold)
@@ -156,8 +164,8 @@ internal sealed class SyncState : IResumable
     {
         durability = default;
         complete = null;
-        // What was read is kept for the first Save: that must not wait for the disk, because the host may serve after
-        // it.
+        // Keep the disk read for the first Save, which must finish synchronously because the host may start serving
+        // right after it.
         FindOutcome outcome = ShardRecovery.Find(_store, disk, Key, out RecordView record, out _finished);
         if (outcome != FindOutcome.Found)
             return false;

@@ -16,20 +16,22 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
 {
     /// <summary>
-    /// Rows scanned in one tick while nobody waits for the tree, and while a partition waits to catch up.
+    /// The number of rows scanned per tick. The higher limit applies while a partition waits to catch up.
     /// </summary>
     private const int RowsPerTickMax = 2_048;
     private const int RowsPerTickAwaitedMax = 8_192;
 
-    /// <summary>Rows of the slow reading again: some may have to come from the disk, one by one.</summary>
+    /// <summary>
+    /// The rows per tick when an existing tree is rebuilt. It is low because each may need a disk read.
+    /// </summary>
     private const int RowsReadAgainPerTick = 8;
 
-    /// <summary>Rows of one step: what the tree takes over at once.</summary>
+    /// <summary>The number of rows that one scan step adds to the tree.</summary>
     private const int RowsPerStepMax = 512;
 
     /// <summary>
-    /// (Partition, keyspace) pairs looked at for the next tree to build; few, because mostly there is none and this is
-    /// done in every tick.
+    /// The number of (partition, keyspace) pairs examined in a search for the next tree to build. It is low because the
+    /// search runs on every tick and usually finds nothing.
     /// </summary>
     private const int PlacesPerSearchMax = 32;
 
@@ -40,7 +42,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     private int _place, _placeAgain, _budget, _visited;
     private bool _isParked, _foundNewDamage, _readsAgain;
 
-    /// <summary>The partition that waits for its trees; set anew in each tick.</summary>
+    /// <summary>The partition whose catch-up waits for its trees, if any. It is set on every tick.</summary>
     public ushort? Awaited { get; set; }
 
     public void Run()
@@ -54,7 +56,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         Work(null);
     }
 
-    /// <summary>Rows that were not in memory have been read.</summary>
+    /// <summary>Continues the scan after a disk read.</summary>
     public void Resume(ColdRead? finished)
     {
         _isParked = false;
@@ -121,7 +123,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         return true;
     }
 
-    /// <summary>The next tree that there is.</summary>
+    /// <summary>Starts to rebuild the next existing tree. Returns false if it finds none.</summary>
     private bool TryBeginAgain()
     {
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
@@ -148,7 +150,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         _tree = shard.Trees.BeginBuild(keyspace, partition);
     }
 
-    /// <summary>False while it waits for the disk.</summary>
+    /// <summary>Scans one range into the tree. Returns false if it has to wait for the disk.</summary>
     private bool Step(ColdRead? finished)
     {
         _visited = 0;
@@ -168,8 +170,8 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         _budget -= Math.Max(_visited, 1);
         if (!_foundNewDamage)
             return true;
-        // A new tree lacks the damaged rows, so comparing finds them missing. A tree whose rows were read again still
-        // has them, and has to go.
+        // A new tree lacks the damaged rows, so a comparison finds them missing. A tree that is being rebuilt still
+        // includes them, and must be discarded.
         if (_readsAgain)
             shard.OnDamagedRecord(_partition);
         else

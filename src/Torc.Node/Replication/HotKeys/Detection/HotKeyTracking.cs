@@ -7,16 +7,16 @@ internal sealed record TrackingRequest
 
     public bool HasBytes { get; init; } = true;
 
-    /// <summary>Keys in each list.</summary>
+    /// <summary>The number of keys to report for each metric.</summary>
     public int Count { get; init; } = 10;
 
-    /// <summary>0: until it is stopped.</summary>
+    /// <summary>The duration of the measurement, or 0 to run until HOTKEYS STOP.</summary>
     public long Seconds { get; init; }
 
-    /// <summary>At least one of so many requests is looked at.</summary>
+    /// <summary>At least one in this many requests is sampled.</summary>
     public int SampleRatio { get; init; } = 1;
 
-    /// <summary>In order; empty: all.</summary>
+    /// <summary>The hash slots to track, in ascending order. An empty array selects all slots.</summary>
     public ushort[] Slots { get; init; } = [];
 }
 
@@ -43,19 +43,21 @@ internal sealed class HotKeyTracking(TrackingRequest wish, int shards, TrackingM
 
     public TrackingMark Start => start;
 
-    /// <summary>Null while it runs.</summary>
+    /// <summary>The end of the measurement, or null while it is running.</summary>
     public TrackingMark? End => Volatile.Read(ref _end);
 
-    /// <summary>By shard: of the slots that were asked for.</summary>
+    /// <summary>One sketch per shard, for the keys in the requested slots.</summary>
     public KeySketch[] Selected { get; } = [.. Enumerable.Range(0, shards).Select(static _ => new KeySketch())];
 
-    /// <summary>The same of all other slots.</summary>
+    /// <summary>One sketch per shard, for the keys in all other slots.</summary>
     public KeySketch[] Others { get; } = [.. Enumerable.Range(0, wish.Slots.Length == 0 ? 0 : shards).Select(static _ => new KeySketch())];
 
-    public KeySketch SketchOf(int shard, int slot) => wish.Slots.Length == 0 || wish.Slots.AsSpan().BinarySearch((ushort)slot) >= 0 ? Selected[shard] : Others[shard];
+    public KeySketch SketchOf(int shard, int slot) =>
+        wish.Slots.Length == 0 || wish.Slots.AsSpan().BinarySearch((ushort)slot) >= 0 ? Selected[shard] : Others[shard];
 
-    /// <summary>False: it had ended before.</summary>
-    public bool TryEnd(Instant now, INodeHost surroundings) => End is null && Interlocked.CompareExchange(ref _end, TrackingMark.Of(now, surroundings), null) is null;
+    /// <summary>Ends the measurement. Returns false if it had already ended.</summary>
+    public bool TryEnd(Instant now, INodeHost surroundings) =>
+        End is null && Interlocked.CompareExchange(ref _end, TrackingMark.Of(now, surroundings), null) is null;
 
     public void EndIfDue(Instant now, INodeHost surroundings)
     {

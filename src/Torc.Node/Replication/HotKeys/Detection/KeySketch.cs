@@ -18,7 +18,7 @@ internal enum Heat : byte
     None = 0,
     Reads = 1,
 
-    /// <summary>Those that can be merged.</summary>
+    /// <summary>Writes that can be coalesced, such as SET and INCR.</summary>
     Changes = 2,
 }
 
@@ -26,20 +26,23 @@ internal sealed class KeySketch
 {
     public const int Capacity = 256;
 
-    /// <summary>Longer names are cut.</summary>
+    /// <summary>Longer keys are truncated to this length.</summary>
     public const int NameBytesMax = 128;
 
-    /// <summary>A rank that has faded to less is forgotten: that of one request after some half-lives.</summary>
+    /// <summary>
+    /// An entry is zeroed when its rank decays below this value, as the rank of a single request does after a few
+    /// half-lives.
+    /// </summary>
     private const double RankMin = 0.05;
 
     private struct Entry
     {
         public KeyLoad Reads, Writes;
-        public int Generation; // odd while the place changes its key
-        public int RecentReads, RecentChanges; // in this window
+        public int Generation; // odd while the entry's key is being replaced
+        public int RecentReads, RecentChanges; // request counts in the current window
         public int KeyBytes;
         public byte Keyspace;
-        public Heat Heat; // in the last window
+        public Heat Heat; // the kinds of requests that made the key hot in the previous window
         public bool IsTamed;
     }
 
@@ -48,12 +51,12 @@ internal sealed class KeySketch
     private readonly Entry[] _entries = new Entry[Capacity];
     private readonly byte[] _names = new byte[Capacity * NameBytesMax];
     private int _count;
-    private double _weight; // of all samples: the unit of ranks
+    private double _weight; // the total weight of all samples, which scales the ranks
 
-    /// <summary>Of all samples, listed or not.</summary>
+    /// <summary>The load of all samples, including those of unlisted keys.</summary>
     public KeyLoad Total { get; private set; }
 
-    /// <summary>The place of a key, which is listed from now on.</summary>
+    /// <summary>Returns the index of the key's entry, adding the key if it is not listed.</summary>
     public int Enter(ulong id, byte keyspace, ReadOnlySpan<byte> key, int weight)
     {
         _weight += weight;
@@ -72,12 +75,14 @@ internal sealed class KeySketch
         return place;
     }
 
-    /// <summary>Negative: it is not listed.</summary>
+    /// <summary>Returns the index of the key's entry, or -1 if the key is not listed.</summary>
     public int Find(ulong id) => _ids.AsSpan(0, _count).IndexOf(id);
 
-    /// <param name="place">Negative: the key has lost its place, and only the total grows.</param>
-    /// <param name="isWrite">Which figures grow.</param>
-    /// <param name="load">Of the sample, times its weight.</param>
+    /// <param name="place">
+    /// The index of the key's entry. If it is negative, the key has been evicted and only the total is updated.
+    /// </param>
+    /// <param name="isWrite">Whether the load counts toward the key's writes or its reads.</param>
+    /// <param name="load">The sample's load, multiplied by the sample's weight.</param>
     public void Add(int place, bool isWrite, KeyLoad load)
     {
         Total += load;
@@ -89,7 +94,8 @@ internal sealed class KeySketch
     }
 
     /// <summary>
-    /// Counts requests that could share their way. Returns what the key was hot by in the last window.
+    /// Counts coalescable requests for an entry. Returns the kinds of requests that made the key hot in the previous
+    /// window.
     /// </summary>
     public Heat Warm(int place, Heat kind, int requests)
     {
@@ -105,9 +111,9 @@ internal sealed class KeySketch
             _entries[place].IsTamed = isTamed;
     }
 
-    /// <summary>A window ends.</summary>
-    /// <param name="kept">The share of every figure that stays.</param>
-    /// <param name="hotFrom">So many requests in the window make a key hot.</param>
+    /// <summary>Ends a window: decays all figures, and determines which keys were hot.</summary>
+    /// <param name="kept">The fraction of each figure that is retained.</param>
+    /// <param name="hotFrom">The number of requests in the window that makes a key hot.</param>
     public void Decay(double kept, double hotFrom)
     {
         if (_weight == 0)
@@ -126,7 +132,7 @@ internal sealed class KeySketch
         }
     }
 
-    /// <summary>All that are listed, with their figures times a factor. Any thread may ask.</summary>
+    /// <summary>Returns all listed keys, with their figures multiplied by a factor. Thread-safe.</summary>
     public List<HotKey> Keys(DatabaseMapping places, double factor)
     {
         var keys = new List<HotKey>();
@@ -139,7 +145,9 @@ internal sealed class KeySketch
             byte[] name = _names.AsSpan(place * NameBytesMax, Math.Min(entry.KeyBytes, NameBytesMax)).ToArray();
             Interlocked.MemoryBarrier();
             if (generation % 2 == 0 && generation == Volatile.Read(ref _entries[place].Generation))
-                keys.Add(new HotKey(places.NameOf(entry.Keyspace), name, entry.KeyBytes > NameBytesMax, entry.Reads * factor, entry.Writes * factor, entry.IsTamed) { Id = id });
+                keys.Add(new HotKey(
+                    places.NameOf(entry.Keyspace), name, entry.KeyBytes > NameBytesMax,
+                    entry.Reads * factor, entry.Writes * factor, entry.IsTamed) { Id = id });
         }
         return keys;
     }

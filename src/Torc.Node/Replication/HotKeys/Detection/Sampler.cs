@@ -13,16 +13,22 @@ internal struct Sampler(ulong seed)
     private readonly SeededRandom _random = new(seed);
     private int _left = 1;
     private int _affordable = 1;
-    private int _samples; // since the last tick, or since the ratio rose
+    private int _samples; // samples taken since the last tick, or since the ratio rose
 
-    /// <summary>By which the gap under way was drawn: the next sample stands for so many inputs.</summary>
+    /// <summary>
+    /// The ratio with which the current gap was drawn, and thus the number of inputs that the next sample represents.
+    /// </summary>
     public int Ratio { get; private set; } = 1;
 
-    /// <summary>An input has come. True: it is a sample, and <see cref="Take"/> has to follow.</summary>
+    /// <summary>
+    /// Counts an input. Returns true if it is to be sampled, in which case the caller must call <see cref="Take"/>.
+    /// </summary>
     public bool IsDue() => --_left <= 0;
 
-    /// <summary>For how many inputs the sample stands.</summary>
-    /// <param name="ratioMax">What somebody asks for, whatever it costs.</param>
+    /// <summary>Takes a sample, and returns the number of inputs that it represents.</summary>
+    /// <param name="ratioMax">
+    /// The upper limit that HOTKEYS START has set on the ratio. It applies regardless of the load.
+    /// </param>
     public int Take(int ratioMax)
     {
         int weight = Ratio;
@@ -40,7 +46,10 @@ internal struct Sampler(ulong seed)
         Draw(ratioMax);
     }
 
-    /// <summary>Geometric: to draw anew in the middle of a gap favours nothing.</summary>
+    /// <summary>
+    /// Draws the gap to the next sample. The geometric distribution is memoryless, so redrawing in the middle of a gap
+    /// adds no bias.
+    /// </summary>
     private void Draw(int ratioMax)
     {
         Ratio = Math.Min(_affordable, ratioMax);

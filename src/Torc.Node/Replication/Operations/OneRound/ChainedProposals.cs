@@ -1,6 +1,7 @@
-// With more than three replicas, the coordinator and one acceptor are not a majority. A proposal then passes through
-// further replicas, each of which checks the base and promises the version (ProposalChain). They are in the site of the
-// coordinator or of the acceptor, so the proposal still crosses between sites only once.
+// A one-round update combines both phases of Paxos in one proposal. With more than three replicas, the coordinator and
+// one acceptor are not a majority, so the proposal passes through further replicas (ProposalChain). Each checks the
+// base (the row that the command ran on), and promises to reject versions older than the proposed one. They are in the
+// site (data center) of the coordinator or of the acceptor, so the proposal still crosses between sites only once.
 //
 // Only the last node of a chain stores the row. Any node can refuse on its behalf, so the coordinator gets one answer
 // for each acceptor, as it does without chains.
@@ -42,7 +43,7 @@ internal static class ChainedProposals
         return true;
     }
 
-    /// <summary>Reads what both kinds of proposal have in common.</summary>
+    /// <summary>Reads the fields that row proposals and edit proposals have in common.</summary>
     internal static bool TryRead(PeerMessage message, out Header header)
     {
         header = default;
@@ -67,7 +68,9 @@ internal static class ChainedProposals
         return true;
     }
 
-    /// <summary>The next node counts this replica's promise, so that promise must survive a restart.</summary>
+    /// <summary>
+    /// Forwards the proposal once this replica's promise is durable, because the next node relies on that promise.
+    /// </summary>
     internal static void PassOn(Shard shard, ushort next, in PeerMessage message)
     {
         PeerBuffer to =
@@ -98,7 +101,10 @@ internal static class ChainedProposals
         return true;
     }
 
-    /// <summary>The whole chain must wait for the disk, so that it is checked again afterward.</summary>
+    /// <summary>
+    /// Returns whether the row needs a disk read. The chain message itself then waits, not only its proposal, so that
+    /// the chain is validated again afterward.
+    /// </summary>
     private static bool IsCold(Shard shard, in Header header, ColdRead? finished, out ColdRead? cold) =>
         shard.Rows.Read(header.Key, finished, shard.Outbox, out _, out _, out cold, header.IsEdit) == FindOutcome.Cold;
 

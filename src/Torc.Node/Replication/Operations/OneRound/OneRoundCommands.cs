@@ -18,9 +18,9 @@ namespace Torc.Node.Replication.Operations.OneRound;
 /// keep their order, a command runs here only if this node has forwarded nothing on its key, and later writes wait
 /// until it has either committed or been forwarded.
 /// <para>
-/// With several sites, only a key's first healthy replica in each site proposes, and the site's other nodes offer it
-/// their commands. That replica also runs the site's updates at local levels. These take no promises, so only its queue
-/// can order them with the proposals.
+/// With several sites (data centers), only a key's first healthy replica in each site proposes, and the site's other
+/// nodes offer it their commands. That replica also runs the site's updates at local consistency levels. These take no
+/// Paxos promises, so only its queue can order them with the proposals.
 /// </para>
 /// </remarks>
 internal sealed class OneRoundCommands(Shard shard)
@@ -34,7 +34,10 @@ internal sealed class OneRoundCommands(Shard shard)
     /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>
     private const int ContendedMs = 1_000;
 
-    /// <summary>A forwarded command's ID must be this close to the local time, far within the allowed skew.</summary>
+    /// <summary>
+    /// The timestamp in a forwarded command's ID must be this close to the local time, which is well within the allowed
+    /// clock skew.
+    /// </summary>
     private const int ForwardedAgeMsMax = 200;
 
     private const int ContendedSlots = 256;
@@ -42,7 +45,7 @@ internal sealed class OneRoundCommands(Shard shard)
     private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
     private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 
-    /// <summary>The limit for a key and its row together, except after <see cref="CanTakeOver"/>.</summary>
+    /// <summary>The size limit for a key and its row together, except after <see cref="CanTakeOver"/>.</summary>
     public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
 
     /// <summary>A scratch buffer for the request IDs of a new row.</summary>
@@ -103,7 +106,10 @@ internal sealed class OneRoundCommands(Shard shard)
         || (shard.View.IsMultiSite && RowBytesMax > 0 && request.Arguments.ArgumentBytes <= shard.RecordBytesMax / 2);
 
     /// <summary>Starts a read-modify-write, if nothing else is running on its key and one round can commit it.</summary>
-    /// <remarks>A request that has an ID may have been applied, and only a quorum can tell.</remarks>
+    /// <remarks>
+    /// A request that already has an ID is excluded, because it may have been applied, and only a quorum read can
+    /// detect that.
+    /// </remarks>
     public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
 
     /// <summary>Starts a forwarded command, or declines an offer. Returns false if the caller must run it.</summary>
@@ -118,8 +124,9 @@ internal sealed class OneRoundCommands(Shard shard)
     }
 
     /// <summary>
-    /// Whether a forwarded command can be proposed, whatever the size of its row. The general protocol asks this after
-    /// it has loaded the row and found that it cannot skip the read. It keeps a busy key, because it can batch.
+    /// Whether a forwarded command can be proposed, whatever the size of its row. The two-round protocol calls this
+    /// after it has loaded the row and found that it cannot skip the read. A key with waiters stays with that protocol,
+    /// which can batch them.
     /// </summary>
     public bool CanTakeOver(KeyOperation holder, in RowView row) =>
         RowBytesMax > 0
@@ -143,7 +150,10 @@ internal sealed class OneRoundCommands(Shard shard)
         && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)
             < shard.View.WithRoundTrips(ForwardedAgeMsMax, 1);
 
-    /// <summary>Such a sender forwards only the commands that do not suit one round.</summary>
+    /// <summary>
+    /// Returns whether the sender could have proposed the command itself, or through another replica in its site. Such
+    /// a sender forwards only the commands that do not suit one round.
+    /// </summary>
     private bool HasOtherProposer(ClusterMap map, Request request)
     {
         if (!shard.View.IsMultiSite)
@@ -171,7 +181,9 @@ internal sealed class OneRoundCommands(Shard shard)
     /// <summary>The one-round command that this node is running on a key, if any.</summary>
     public OneRoundOperation? RunningOn(ulong gateKey) => shard.Gate.HolderOf(gateKey) as OneRoundOperation;
 
-    /// <summary>The same, if its proposal is undecided and still has this replica's promise.</summary>
+    /// <summary>
+    /// The one-round command on a key, if its proposal is undecided and still has this replica's promise.
+    /// </summary>
     public OneRoundOperation? ProposerOf(in RecordKey key) =>
         RunningOn(Promises.GateOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
 

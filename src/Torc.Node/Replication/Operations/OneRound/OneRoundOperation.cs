@@ -19,8 +19,9 @@
 // If its row is large or on disk, ReadModifyWriteOperation loads the row first, and hands the command over unless it
 // can skip its read. The change of a large row is proposed as an edit (ProposedEdit).
 //
-// With several sites, any number of replicas and any size of row qualify. Proposals collect the missing promises on
-// their way (ChainedProposals), and the replicas that have only promised get the row in step 3.
+// With several sites (data centers), any number of replicas and any size of row qualify. Proposals collect the missing
+// promises on their way (ChainedProposals), and the replicas that have only promised (the followers) get the row in
+// step 3.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
@@ -96,14 +97,22 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private bool MayKeepLoading => (IsPatient || !Shard.View.IsMultiSite)
         && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
 
-    /// <summary>One silent node can hold up all chains, although the other replicas are a majority.</summary>
+    /// <summary>
+    /// Whether the chains seem stuck. One silent node can block all of them, although the other replicas are a
+    /// majority.
+    /// </summary>
     private bool MayHaveLostChains => _route.IsChained && !IsParked
         && (Shard.View.HasStalledPeer || _sinceMicros < Shard.Deadline(-Shard.Options.OperationTimeoutMs / 2));
 
-    /// <summary>Waiting for this site's replicas costs little, and lets reads at a local level see the write.</summary>
+    /// <summary>
+    /// Whether to wait for a follower in this site. That costs little, and lets reads at a local level see the write.
+    /// </summary>
     private bool AwaitsNearFollower => !_outstanding.And(_route.Followers).And(_route.Near).IsEmpty && IsPatient;
 
-    /// <summary>One peer has refused, or has accepted a row that this replica could no longer store.</summary>
+    /// <summary>
+    /// Whether the outcome depends on a peer that has not answered, because the other peer has refused, or has accepted
+    /// a row that this replica could no longer store.
+    /// </summary>
     private bool NeedsSilentPeer => !IsParked && !_outstanding.IsEmpty && !(_refused.IsEmpty && _accepted.IsEmpty);
 
     /// <summary>Delays another coordinator's promise request until the proposal is decided.</summary>
@@ -187,7 +196,10 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         return Shard.Promises.Give(key, _version, CompletedRead, Shard.Outbox, out cold) == PromiseOutcome.Given;
     }
 
-    /// <summary>Reads the local row. Its version must identify it, so a merge of several writes is no base.</summary>
+    /// <summary>
+    /// Reads the local row, and returns whether it can be the base. Its version must identify it, which rules out a
+    /// merge of several writes.
+    /// </summary>
     private bool TryReadBase(out RowView basis, out ColdRead? cold)
     {
         FindOutcome found = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out basis, out cold);
@@ -257,7 +269,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private RowView ProposedRow() => RowView.OfDecoded(_version, _result.Row);
 
-    /// <summary>Once a peer has the row, it is too late to answer OOM or DISKFULL.</summary>
+    /// <summary>
+    /// Reserves space before proposing, because once a peer has the row, it is too late to reply with OOM or DISKFULL.
+    /// </summary>
     private bool TryReserveSpace(bool addsKey)
     {
         int bytes = RecordOverheadBytes + Request.Key.Length + (_edit?.Bytes ?? _result.Row.Length);
@@ -539,7 +553,10 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Reply(isReady: _accepted.Without(_route.Local).Count >= Majority);
     }
 
-    /// <summary>A peer that has refused an edit may lack its base. Large rows get no hints.</summary>
+    /// <summary>
+    /// Sends the committed write to a peer. A peer that has refused an edit gets the full row, because it may lack the
+    /// base. Large rows get no hints.
+    /// </summary>
     private void SendCommitted(int peer)
     {
         ushort node = Replicas[peer];
@@ -551,7 +568,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             _edit.WriteAccepted(Shard.Outbox.Immediate(node), RecordKey, HintMessage.NoOperation);
     }
 
-    /// <summary>Ends the command. A ready reply does not wait for the local log.</summary>
+    /// <summary>
+    /// Replies and ends the command. If <paramref name="isReady"/> is true, the reply does not wait for the local log.
+    /// </summary>
     private void Reply(bool isReady)
     {
         if (!_isForwarded || !Request.Attempt.IsCounted)

@@ -25,7 +25,7 @@ internal struct PendingResult
     [UnscopedRef]
     private readonly ReadOnlySpan<byte> Bytes => _rented is null ? _inline : _rented;
 
-    /// <summary>The result must be empty.</summary>
+    /// <summary>Stores the row and the reply. Any previous result must have been cleared.</summary>
     public void Set(ReadOnlySpan<byte> row, ReadOnlySpan<byte> reply)
     {
         if (row.Length + reply.Length > InlineBytes)

@@ -10,8 +10,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Operations.OneRound;
 
 /// <summary>
-/// A peer's side of a <see cref="OneRoundOperation"/>. It stores the proposed row if it could promise the row's version
-/// and has nothing newer than the base. No promise is recorded, because storing the row would end it at once.
+/// The Paxos acceptor of a <see cref="OneRoundOperation"/>. It stores the proposed row if it could promise the row's
+/// version and has nothing newer than the base (the row that the command ran on). No promise is recorded, because
+/// storing the row would end it at once.
 /// </summary>
 /// <remarks>
 /// A proposal that would have to wait for a lock or for log space is refused. It may wait for one disk read, but is
@@ -41,7 +42,9 @@ internal static class ProposalAcceptor
         return true;
     }
 
-    /// <summary>The same for an edit of a large row, which only a replica with exactly the base can accept.</summary>
+    /// <summary>
+    /// Answers a proposed edit of a large row, which only a replica with exactly the base row can accept.
+    /// </summary>
     public static bool TryHandleEdit(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!EditMessage.TryRead(message.Body, out EditMessage edit)
@@ -58,7 +61,10 @@ internal static class ProposalAcceptor
         return true;
     }
 
-    /// <summary>The part whose lock a proposal should wait for. Null if there is none, or for other messages.</summary>
+    /// <summary>
+    /// Returns the prepared write batch, from the proposal's own site, that has locked the key and that the proposal
+    /// should wait for. Returns null if there is none, or if the message is not a proposal.
+    /// </summary>
     public static PreparedPart? OvertakenPartOf(Shard shard, ushort from, PeerMessage message)
     {
         if (message.Kind == PeerMessageKind.ProposalChain && ProposalChain.TryRead(message, out ProposalChain chain))
@@ -100,8 +106,9 @@ internal static class ProposalAcceptor
 
     /// <summary>
     /// Whether the replica can vote for this version. A proposal never preempts a promise above its base, so it cannot
-    /// disturb a command or a lock that has the promises of a majority. A version that tombstone collection has closed
-    /// is refused, because it may have been on no replica when the replicas pulled from each other.
+    /// disturb a command or a lock that has the promises of a majority. A version at or below the cutoff of tombstone
+    /// collection is refused, because it may have been on no replica when the replicas synchronized for that
+    /// collection.
     /// </summary>
     public static bool CanPromise(Shard shard, in RecordKey key, Version version, Version basis) =>
         shard.OneRound.IsOpen(key)

@@ -4,16 +4,16 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Node.Replication.Operations.OneRound;
 
-/// <summary>Who takes part in this node's one-round commands on a partition.</summary>
+/// <summary>The replicas that take part in this node's one-round Paxos proposals on a partition.</summary>
 /// <param name="Peers">The peers that are asked to accept the proposal. Empty if this node cannot propose.</param>
 /// <param name="Local">This node's index among the replicas.</param>
 /// <param name="Majority">The number of replicas that must promise, and that must store the row.</param>
 /// <param name="Usable">The peers that are up, in sync and not stalled.</param>
-/// <param name="Near">Those of them that are in this node's site.</param>
+/// <param name="Near">The usable peers that are in this node's site (data center).</param>
 internal readonly record struct ProposalRoute(
     ReplicaSet Peers, byte Local, byte Majority, ReplicaSet Usable, ReplicaSet Near)
 {
-    /// <summary>The coordinator and the acceptor.</summary>
+    /// <summary>The number of nodes at the ends of a proposal chain: the coordinator and the acceptor.</summary>
     public const int ChainEnds = 2;
 
     /// <summary>Whether proposals travel in chains (<see cref="ChainedProposals"/>).</summary>

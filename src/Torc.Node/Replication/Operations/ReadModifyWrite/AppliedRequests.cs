@@ -16,12 +16,12 @@ internal static class AppliedRequests
 {
     private const int ClientIdsMax = 256;
 
-    /// <param name="shard">That makes the change.</param>
-    /// <param name="request">The change.</param>
-    /// <param name="row">On which it is made.</param>
-    /// <param name="answer">Of the change; null: it is not to be named.</param>
-    /// <param name="to">Gets the names.</param>
-    /// <param name="attempt">The version to tag the answer with (<see cref="RecordedReply"/>), or none.</param>
+    /// <param name="shard">The coordinator's shard.</param>
+    /// <param name="request">The request that is being applied.</param>
+    /// <param name="row">The row that the request updates.</param>
+    /// <param name="answer">The request's reply, or null if the request is not to be recorded.</param>
+    /// <param name="to">Receives the encoded list.</param>
+    /// <param name="attempt">The version to tag the reply with (<see cref="RecordedReply"/>), or none.</param>
     public static void Write(
         Shard shard, Request request, in RowView row, ByteWriter? answer, ByteWriter to, Version attempt = default)
     {
@@ -42,10 +42,12 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// The same for one that is made on top of another in the same write: none of those before it is settled.
+    /// Builds the list for a request that is batched on top of others in one write. All earlier entries are kept,
+    /// because those requests may still be retried.
     /// </summary>
     /// <remarks>
-    /// It names also those right in front of it that found nothing to do: <paramref name="unnamed"/>, which is emptied.
+    /// The list also gets the entries in <paramref name="unnamed"/>, which are the immediately preceding requests that
+    /// changed nothing. That buffer is then cleared.
     /// </remarks>
     public static void WriteBatched(
         Shard shard, Request request, in RowView row, Version stamp, ByteWriter unnamed, ByteWriter answer,
@@ -64,8 +66,8 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// An answer that a row names is in the protocol of who asked first: that matters when a client asks again over
-    /// another connection.
+    /// Converts a recorded null reply to the given RESP version. A reply is recorded in the protocol of the first
+    /// attempt, but the client may retry over another connection.
     /// </summary>
     public static void Translate(ByteWriter answer, RespProtocol protocol)
     {
@@ -106,7 +108,10 @@ internal static class AppliedRequests
         return record.Written.ToArray();
     }
 
-    /// <summary>Adds such a record to those of a row, and drops the oldest ones beyond the limit.</summary>
+    /// <summary>
+    /// Appends a record from <see cref="Encode"/> to a row's list, and drops the oldest client-supplied IDs beyond the
+    /// limit.
+    /// </summary>
     public static byte[] Append(ReadOnlySpan<byte> named, ReadOnlySpan<byte> record)
     {
         using var all = new ByteWriter();

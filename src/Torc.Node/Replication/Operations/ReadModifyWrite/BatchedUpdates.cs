@@ -23,32 +23,41 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
 {
     private const int CountMax = 200;
 
-    /// <summary>Beyond it each change copies too much.</summary>
+    /// <summary>Larger rows are not batched, because each command copies the entire row.</summary>
     private const int CopiedBytesMax = 128 * 1024;
 
     private readonly List<(ReadModifyWriteOperation Operation, ulong Id, bool IsChange)> _members = [];
-    private readonly ByteWriter _unrecorded = new(); // those at the end of them that found nothing to do
+    private readonly ByteWriter _unrecorded = new(); // the IDs of trailing members that changed nothing
 
     public int Count => _members.Count;
 
-    /// <summary>A joined command may add data, so the write must not use the memory that is kept for deletes.</summary>
+    /// <summary>
+    /// Whether a batched command may add data, so that the write must not use the memory reserved for deletes.
+    /// </summary>
     public bool NeedMemory => _members.Exists(static joined =>
         joined.IsChange && joined.Operation.Request.Spec.Has(CommandFlags.DenyOutOfMemory));
 
-    /// <summary>Joined commands must not make the row too large for the first one to be written.</summary>
+    /// <summary>
+    /// The row size limit, which keeps batched commands from making the first command's write too large.
+    /// </summary>
     private int RowBytesMax => Math.Min(CopiedBytesMax, first.Shard.RecordBytesMax / 2);
 
-    /// <summary>Makes what waits on top of a row, and puts the result in its place. Nothing has joined yet.</summary>
-    /// <param name="made">By the first change.</param>
-    /// <param name="stamp">Of the write.</param>
-    /// <param name="isFollowing">No quorum was asked: then only changes join that change any value.</param>
-    /// <param name="row">Has the bytes of the row.</param>
+    /// <summary>
+    /// Applies the waiting commands to a row, and replaces the row with the result. The batch must be empty.
+    /// </summary>
+    /// <param name="made">The row that the first command produced.</param>
+    /// <param name="stamp">The version of the shared write.</param>
+    /// <param name="isFollowing">
+    /// Whether the quorum read was skipped. If so, only unconditional updates, such as INCR, may join.
+    /// </param>
+    /// <param name="row">The buffer that holds the encoded row.</param>
     public void Take(ref RowView made, Version stamp, bool isFollowing, ByteWriter row)
     {
         ByteWriter last = row;
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_members.Count == CountMax || made.Length > RowBytesMax || made.IsChunked || HasExpirations(made) || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeIn(made, next))
+            if (_members.Count == CountMax || made.Length > RowBytesMax || made.IsChunked || HasExpirations(made)
+                || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeIn(made, next))
                 break;
             if (!next.TryApplyOnTop(made, stamp, isFollowing, _unrecorded, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
@@ -65,7 +74,10 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         Decode(stamp, row, out made);
     }
 
-    /// <summary>Who tells of them has to take them out of the register, which one that joins would not.</summary>
+    /// <summary>
+    /// Returns whether a linearizable row has expired data. A command that observes the expiry must also remove the
+    /// data, which a batched command would not do.
+    /// </summary>
     private bool HasExpirations(in RowView row) => first.Request.IsLinearizable && Expirations.HaveCome(row, first.Shard.Now.WallMs);
 
     private static void Decode(Version stamp, ByteWriter row, out RowView made)
@@ -75,19 +87,22 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     }
 
     /// <summary>
-    /// The same for a large row that was just written here. What waits is made on it one by one, each as an edit of its
-    /// own. The copies get them in this order, and answer the last.
+    /// Like <see cref="Take"/>, for a large row that was just written locally. Each waiting command is applied as a
+    /// separate edit. The replicas receive the edits in order, and acknowledge only the last.
     /// </summary>
-    /// <param name="writing">Of the first change.</param>
-    /// <param name="isFollowing">As above.</param>
-    /// <param name="stamp">Of the write; becomes that of the last.</param>
-    /// <param name="applied">What became of it here; the same.</param>
-    /// <param name="follows">What other copies are to be told of it; the same.</param>
+    /// <param name="writing">The write phase of the first command.</param>
+    /// <param name="isFollowing">Whether the quorum read was skipped.</param>
+    /// <param name="stamp">The version of the first edit. On return, that of the last edit.</param>
+    /// <param name="applied">The local result of the first edit. On return, that of the last edit.</param>
+    /// <param name="follows">
+    /// The base version and difference to send for the first edit. On return, those of the last edit.
+    /// </param>
     public void TakeAsEdits(WritePhase writing, bool isFollowing, ref Version stamp, ref ApplyResult applied, ref PreviousWrite follows)
     {
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_members.Count == CountMax || !applied.Reflected || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeIn(row, next))
+            if (_members.Count == CountMax || !applied.Reflected || waiter is not ReadModifyWriteOperation next
+                || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeIn(row, next))
                 return;
             Version following = stamp.Following;
             if (!next.TryEditOnTop(row, following, isFollowing, _unrecorded, out PreviousWrite nextFollows, out ApplyResult nextApplied))
@@ -102,7 +117,9 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     }
 
     private bool TryReadLarge(ReadModifyWriteOperation next, Version stamp, out RowView row) =>
-        first.Shard.Rows.Read(first.RecordKey, null, first.Shard.Outbox, out row, out _, out _, next.Request.Spec.Has(CommandFlags.UpdatesRange)) == FindOutcome.Found
+        first.Shard.Rows.Read(
+            first.RecordKey, null, first.Shard.Outbox, out row, out _, out _,
+            next.Request.Spec.Has(CommandFlags.UpdatesRange)) == FindOutcome.Found
         && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.Changes.Length <= RowBytesMax && LastWriter.MaySkipRead(first, row);
 
     private bool MayJoin(ReadModifyWriteOperation next)
@@ -114,8 +131,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     }
 
     /// <summary>
-    /// Its client's node may have lost sight of this one, and had it made elsewhere. Then it runs by itself, which
-    /// tells.
+    /// Returns whether a forwarded command may already be applied, because its sender lost contact with this node and
+    /// retried elsewhere. Such a command must run by itself, which detects the earlier attempt.
     /// </summary>
     private bool MayBeIn(in RowView row, ReadModifyWriteOperation next)
     {
@@ -125,20 +142,23 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
                 || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, name, out _));
     }
 
-    /// <summary>The row is on its way, and may count whatever becomes of its writer.</summary>
+    /// <summary>
+    /// Marks the members as possibly applied, because a row that has been sent can commit even if the first operation
+    /// fails.
+    /// </summary>
     public void OnSent()
     {
         for (int named = _members.FindLastIndex(static joined => joined.IsChange); named >= 0; named--)
             _members[named].Operation.Request.MayBeApplied = true;
     }
 
-    /// <summary>The row counts.</summary>
+    /// <summary>Marks the members as committed.</summary>
     public void OnAcknowledged()
     {
         foreach ((ReadModifyWriteOperation operation, ulong id, _) in _members)
         {
             if (first.Shard.Operations.Find(id) != operation)
-                continue; // it ran out of time
+                continue; // the member has timed out
             operation.Phase = UpdatePhase.Batched;
             operation.RememberObserved();
         }

@@ -22,27 +22,32 @@ namespace Torc.Node.Replication.Operations.ReadModifyWrite;
 
 internal sealed class InDoubtRequests(Shard shard)
 {
-    /// <summary>Changes of a key that were given away twice, and are told one by one.</summary>
+    /// <summary>
+    /// The maximum number of resent requests per key that are reported individually to a coordinator.
+    /// </summary>
     private const int RepeatedMax = 64;
 
-    /// <summary>How long a client may take to send again what it named itself.</summary>
+    /// <summary>How long a client may take to retry a request whose ID it supplied.</summary>
     internal const long ClientsLifeMs = 60_000;
 
-    /// <summary>Answers without a write that are kept: of the time that a reply takes to another node.</summary>
+    /// <summary>
+    /// The number of remembered replies to requests that wrote nothing. It must cover the time that a reply takes to
+    /// reach another node.
+    /// </summary>
     private const int UnwrittenMax = 1024;
 
     /// <summary>
-    /// So many runs of a node, one after the other, share no name. A shard has 65,536 names in a millisecond, divided
-    /// by this, before its clock runs ahead.
+    /// This many consecutive incarnations (process starts) of a node use disjoint IDs. A shard can issue 65,536 IDs per
+    /// millisecond, divided by this number, before its clock runs ahead.
     /// </summary>
     private const ulong RunsApart = 16;
 
     private readonly record struct Unwritten(ulong Key, RequestId Name, byte[] Answer);
 
-    /// <summary>Numbers of this node's changes of one key.</summary>
+    /// <summary>The ID numbers of this node's unsettled requests on one key.</summary>
     private sealed class OfKey
     {
-        public List<ulong> UnderWay { get; } = []; // in order
+        public List<ulong> UnderWay { get; } = []; // in ascending order
 
         public List<ulong> Repeated { get; } = [];
     }
@@ -50,31 +55,31 @@ internal sealed class InDoubtRequests(Shard shard)
     private readonly Unwritten[] _unwritten = new Unwritten[UnwrittenMax];
     private int _nextUnwritten;
     private ulong _newestUnwritten;
-    private readonly Dictionary<ushort, ulong> _ends = []; // by node: names below are of before its end
-    private ulong _start; // as _ends, of this node
+    private readonly Dictionary<ushort, ulong> _ends = []; // the timestamp of each node's last stop
+    private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
     private readonly Dictionary<ulong, OfKey> _byKey = [];
     private readonly Stack<OfKey> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _repeated = new();
 
-    /// <summary>Plain writes that became changes.</summary>
+    /// <summary>The plain writes that were superseded and then committed as read-modify-writes.</summary>
     public SupersededWrites Superseded { get; } = new(shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs);
 
-    /// <summary>A name for a change of this node's client.</summary>
+    /// <summary>Issues a request ID for a client of this node.</summary>
     /// <remarks>
-    /// A clock that followed one that is ahead gives the same stamps again after a restart, and a change with the name
-    /// of an earlier one would be taken for made. So each run has stamps of its own for names, by the count of its
-    /// starts.
+    /// A hybrid clock that had advanced to match a faster peer can repeat timestamps after a restart, and a request
+    /// that reused an ID would be mistaken for one already applied. So each incarnation of the node uses a different
+    /// residue class of timestamps.
     /// </remarks>
     private RequestId NextId()
     {
-        // Of the clock that stamps: so it is above every flush that this node has heard of.
+        // The ID comes from the hybrid clock, so it is above every flush that this node has seen.
         ulong number = StampNow();
         number += unchecked(shard.Clock.Actor.Incarnation - number) % RunsApart;
         shard.Clock.Observe(new Version(number, 0));
         return new RequestId(shard.View.Self, number);
     }
 
-    /// <summary>A node has ended, or so it seems.</summary>
+    /// <summary>Records that a node has stopped, or appears to have stopped.</summary>
     public void OnPeerDown(ushort node) => _ends[node] = StampNow();
 
     /// <summary>Whether a peer may have gone down since this shard's clock observed a version.</summary>
@@ -83,8 +88,8 @@ internal sealed class InDoubtRequests(Shard shard)
     private ulong StampNow() => shard.Clock.Stamp(shard.Now, Version.None).Stamp;
 
     /// <summary>
-    /// Another node gives a change to this one. What is stamped here from now on, also when that node ends, is above
-    /// its name.
+    /// Advances the clock past the ID of a forwarded request, so that all later local timestamps, including the one
+    /// that records its sender's stop, are above that ID.
     /// </summary>
     public void Arrived(Request request)
     {
@@ -92,13 +97,13 @@ internal sealed class InDoubtRequests(Shard shard)
             return;
         Start();
         var named = new Version(request.RequestId.Number, 0);
-        if (named.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // nobody follows a clock that is wrong
+        if (named.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
             shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : named);
     }
 
     private void Start() => _start = _start == 0 ? StampNow() : _start;
 
-    /// <summary>The node that named it has ended since, or so it seemed.</summary>
+    /// <summary>Returns whether the node that issued the ID has since stopped, or appeared to stop.</summary>
     public bool IsFromStoppedNode(RequestId name)
     {
         Start();
@@ -106,7 +111,9 @@ internal sealed class InDoubtRequests(Shard shard)
         return name.Number < (hasEnded ? end : _start);
     }
 
-    /// <summary>Gives a change a name, unless it has one. It is under way until <see cref="Ended"/>.</summary>
+    /// <summary>
+    /// Assigns a request ID, unless the request has one. The request is in progress until <see cref="Ended"/>.
+    /// </summary>
     public void AssignId(Request request)
     {
         if (!request.RequestId.IsNone)
@@ -134,7 +141,7 @@ internal sealed class InDoubtRequests(Shard shard)
         changes.UnderWay.Insert(~changes.UnderWay.BinarySearch(request.RequestId.Number), request.RequestId.Number);
     }
 
-    /// <summary>No run has made the change, and it goes on as if it had just come.</summary>
+    /// <summary>Gives a new ID to a request that no attempt has applied, as if it had just arrived.</summary>
     public void ReassignId(Request request)
     {
         if (request.RequestId.IsNone)
@@ -144,7 +151,7 @@ internal sealed class InDoubtRequests(Shard shard)
         AssignId(request);
     }
 
-    /// <summary>A request is answered, whatever it is.</summary>
+    /// <summary>Records that a request has been answered. It may be called for any kind of request.</summary>
     public void Ended(Request request)
     {
         if (request.InProgressNumber != 0 && !request.RequestId.IsNone)
@@ -191,10 +198,10 @@ internal sealed class InDoubtRequests(Shard shard)
     }
 
     /// <summary>
-    /// What a coordinator is told with a change: this node's names below it are settled, but for those that were
-    /// repeated.
+    /// Returns the bound that is sent with a forwarded request: all of this node's IDs below it are settled, except
+    /// those in <paramref name="repeated"/>.
     /// </summary>
-    /// <remarks>The change may run late. So this is never above a name that is still to be given.</remarks>
+    /// <remarks>The request may run late, so the bound is never above an ID that has yet to be issued.</remarks>
     public ulong FirstUnsettledToReport(Request request, out ReadOnlySpan<ulong> repeated)
     {
         repeated = default;
@@ -203,7 +210,8 @@ internal sealed class InDoubtRequests(Shard shard)
     }
 
     /// <summary>
-    /// The first change of the key under way, which is this one at the latest, and those before it that were repeated.
+    /// Returns the oldest ID in progress on the key, which is at most this request's own, along with the earlier IDs
+    /// that were resent.
     /// </summary>
     private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
@@ -217,12 +225,12 @@ internal sealed class InDoubtRequests(Shard shard)
                 first = Math.Min(first, untold);
             repeated = repeated[..RepeatedMax];
         }
-        // A set of changes is listed under its first key only. Here it holds all of them.
+        // A write batch is listed under its first key only, but it holds all of its keys, so check the holder too.
         Request? here = shard.Gate.HolderOf(request.GateKey)?.Request;
         return here is { Session: not null } && here.RequestId.Node == shard.View.Self ? Math.Min(first, here.RequestId.Number) : first;
     }
 
-    /// <summary>The first that is not settled, whatever its key: for a change of many keys.</summary>
+    /// <summary>Returns the oldest unsettled ID on any key, for a write batch.</summary>
     private ulong FirstOfAll()
     {
         ForgetRepeated();
@@ -238,21 +246,24 @@ internal sealed class InDoubtRequests(Shard shard)
     }
 
     /// <summary>
-    /// A change of another node's client found nothing to do. Should that node not get the answer and have it run
-    /// again, it must find the same: also when something that the client sent behind it was made since. So what is made
-    /// next names it, too.
+    /// Remembers the reply to a forwarded request that changed nothing. If that reply is lost, a retry must get the
+    /// same result, even if a later command of the client has been applied since. So the next write of the key records
+    /// this request too.
     /// </summary>
     public void AnsweredWithoutWrite(Request request, ReadOnlySpan<byte> answer)
     {
-        _unwritten[_nextUnwritten] = new Unwritten(request.GateKey, request.RequestId, answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
+        _unwritten[_nextUnwritten] = new Unwritten(
+            request.GateKey, request.RequestId,
+            answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
         _nextUnwritten = (_nextUnwritten + 1) % UnwrittenMax;
         _newestUnwritten = Math.Max(_newestUnwritten, request.RequestId.Number);
     }
 
-    /// <summary>Names what was sent before a change, and was answered without a write.</summary>
+    /// <summary>Adds to a row's request IDs the sender's earlier requests that were answered without a write.</summary>
     public void RecordUnwritten(Request request, ByteWriter changes)
     {
-        if (request.Session is not null || _newestUnwritten < request.Attempt.FirstUnsettled || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))
+        if (request.Session is not null || _newestUnwritten < request.Attempt.FirstUnsettled
+            || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))
             return;
         foreach (ref readonly Unwritten earlier in _unwritten.AsSpan())
         {
@@ -264,8 +275,8 @@ internal sealed class InDoubtRequests(Shard shard)
     }
 
     /// <summary>
-    /// Whether a change that a row names may run again, or run still, as the coordinator of another change of the key
-    /// can tell.
+    /// Returns whether a request recorded in a row may be retried or may still be running, as far as the coordinator of
+    /// <paramref name="request"/> knows.
     /// </summary>
     public bool MayRunAgain(Request request, in RowChange change)
     {

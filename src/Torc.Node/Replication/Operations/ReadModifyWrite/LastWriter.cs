@@ -17,17 +17,17 @@ namespace Torc.Node.Replication.Operations.ReadModifyWrite;
 internal static class LastWriter
 {
     /// <summary>
-    /// Changes that it makes without reading, before it reads again. Each is a step within the versions of this run of
-    /// the node.
+    /// The maximum number of consecutive updates without a quorum read. Each keeps the timestamp and increments the
+    /// version's actor value, within the range reserved for this run of the node.
     /// </summary>
     private const ulong StepsMax = 200;
 
     private const long FollowedMsMax = 600_000;
 
     /// <summary>
-    /// This node wrote all of the row, in this run and lately, and nobody was promised more. Old stamps do not come
-    /// back: floors are closed above them. A change that follows keeps the time of the row, so it must not be one that
-    /// an index skips.
+    /// Returns whether this node wrote the entire row recently, has not restarted since, and has promised no newer
+    /// version to another coordinator. The update reuses the row's timestamp, so that timestamp must not be so old that
+    /// tombstone collection has passed it, or that an index ignores it.
     /// </summary>
     public static bool MaySkipRead(KeyOperation operation, in RowView row)
     {
@@ -35,7 +35,7 @@ internal static class LastWriter
         if (!row.IsWhole || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
-            return false; // a lineage tells writes apart by their timestamps
+            return false; // active-active conflict detection needs a distinct timestamp for each write
         // Acknowledged by this replica alone, the write could lose to a one-round command on the other two.
         bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
         if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
@@ -49,15 +49,15 @@ internal static class LastWriter
     }
 
     /// <summary>
-    /// What the other copies are told of a change. Asked before it is applied, which may overwrite the row that it was
-    /// made on.
+    /// Describes an update for the other replicas, as a difference from the previous row if possible. Call it before
+    /// applying the update, which may overwrite the previous row.
     /// </summary>
-    /// <param name="shard">That makes it.</param>
-    /// <param name="row">On which it was made.</param>
+    /// <param name="shard">The coordinator's shard.</param>
+    /// <param name="row">The previous row.</param>
     /// <param name="made">The new row.</param>
-    /// <param name="last">This node's last write, when nobody else was asked.</param>
-    /// <param name="edit">The change of a large row.</param>
-    /// <param name="difference">May get how the rows differ.</param>
+    /// <param name="last">The version of this node's last write if the quorum read was skipped, otherwise none.</param>
+    /// <param name="edit">The edit, if the row is large.</param>
+    /// <param name="difference">Receives the difference between the rows, if one is sent.</param>
     public static PreviousWrite Of(Shard shard, in RowView row, in RowView made, Version last, LargeEdit? edit, ByteWriter difference)
     {
         difference.Clear();

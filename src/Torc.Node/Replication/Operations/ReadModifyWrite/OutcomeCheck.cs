@@ -47,7 +47,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
 
     private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
 
-    /// <summary>The version that the replicas were asked to promise.</summary>
+    /// <summary>The Paxos ballot of the check: the replicas were asked to promise to reject older versions.</summary>
     public Version Promise { get; private set; }
 
     /// <summary>The version of the local row when it was last counted.</summary>
@@ -74,7 +74,9 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     /// <param name="rule">The quorum that commits an attempt.</param>
     /// <param name="change">The request ID.</param>
     /// <param name="stamp">The version that the replicas promise.</param>
-    /// <param name="mindsFlush">See <see cref="ReadMessage.MindsFlush"/>.</param>
+    /// <param name="mindsFlush">
+    /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
+    /// </param>
     /// <param name="plainAttempt">The version that a plain write has used after a quorum read, or none.</param>
     public CheckedOutcome Begin(
         in QuorumRule rule, RequestId change, Version stamp, bool mindsFlush, Version plainAttempt)
@@ -92,7 +94,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
                 continue;
             ushort node = operation.Replicas[replica];
             if (!rule.Members.Contains(replica))
-                _others = _others.With(replica); // another data center has no say in a local write
+                _others = _others.With(replica); // replicas in other data centers do not count toward a local write
             else if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
@@ -106,8 +108,8 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     }
 
     /// <summary>
-    /// No run began earlier. Where there may be others only the name tells, which a clock that is ahead may have
-    /// stamped.
+    /// Returns a lower bound on the start of any attempt. If there may be other attempts, only the timestamp in the
+    /// request ID is known, and it may come from a clock that is ahead.
     /// </summary>
     private long BeganMicros(RequestId change)
     {

@@ -42,7 +42,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>After this many attempts in a row, the operation waits for the next tick.</summary>
     private const int AttemptsAtOnceMax = 2;
 
-    /// <summary>The round trips that a rival needs to get its promises, fetch a newer row and write.</summary>
+    /// <summary>
+    /// The round trips that a competing coordinator (a rival) needs to get its promises, fetch a newer row and write.
+    /// </summary>
     private const int RivalRoundTrips = 3;
 
     /// <summary>
@@ -56,7 +58,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private readonly ByteWriter _changes = new();
     private readonly ByteWriter _difference = new();
     private LargeEdit? _edit; // the change, if it is an edit of a large row
-    private PageFaultException? _fault; // of the last run of the handler
+    private PageFaultException? _fault; // the page fault from the handler's last run, if any
     private Version _promise;
     private bool _maySkipRead;
     private bool _isCounted;
@@ -68,7 +70,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
     private enum EarlierOutcome
     {
-        /// <summary>One may have been committed, so the quorum read looks for the request ID.</summary>
+        /// <summary>An attempt may have been committed, so the quorum read looks for the request ID.</summary>
         Unknown,
 
         /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
@@ -99,8 +101,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
-    /// A SET that runs here only to have a request ID. Like INCR it changes any value, so it may skip the read. A
-    /// superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
+    /// Whether this is a SET that runs here only to have a request ID. Like INCR it writes whatever the old value is,
+    /// so it may skip the read. A superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
     /// </summary>
     private bool IsUnconditionalSet =>
         Request.Kind == CommandKind.ReadModifyWrite && Request.Spec.IsPlainSet(Request.Arguments);
@@ -366,8 +368,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         VersionLowerBound = Version.Max(VersionLowerBound, above);
         Shard.Clock.Observe(above);
-        // Between sites, a retry is always in time to preempt the rival, so neither would ever finish. An update's
-        // first preemption is usually by an old promise, whose write will never come.
+        // Between data centers, an immediate retry always arrives in time to preempt the rival, so neither would ever
+        // finish. Yield instead, except on an update's first preemption, which is usually caused by an old promise
+        // whose write will never come.
         bool hasRival = !above.IsNone && above.Actor.NodeId != Shard.View.Self;
         if (hasRival && !Request.HasLocalOrder && (IsRead || _attempts > 0))
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
@@ -380,7 +383,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Run(null);
     }
 
-    /// <summary>Nothing was written, so a last writer may still skip the read afterward.</summary>
+    /// <summary>
+    /// Retries after a page has been loaded. Nothing was written, so a last writer may still skip the read.
+    /// </summary>
     private void RunAgainWithPage(PageFaultException fault, bool keepsTurn)
     {
         Register();
@@ -561,7 +566,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         bool isNamed = changes || (!isMade && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ByClient));
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
         bool mayBeRetried = !isMade && !IsRead && Request.Session is null;
-        // Totals always differ, and a rewrite would lose concurrent increments.
+        // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
         if (!isNamed && (isAgreed || row.HasTotals))
         {
             if (mayBeRetried)
@@ -641,7 +646,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private ApplyResult ApplyHere(in RowView made, in RowView row, long author)
     {
         Shard.Rows.Author = author;
-        // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the reserve.
+        // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the memory
+        // reserve.
         bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
         ApplyResult applied = needsMemory && IsLonger(made, row)
             ? Shard.Apply(RecordKey, made, CompletedRead)
@@ -686,7 +692,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         RowWriter.WithChanges(to, made, _changes.Written);
     }
 
-    /// <summary>The same, for a row that this node has just computed and so need not validate again.</summary>
+    /// <summary>
+    /// Like <see cref="WriteWithRequestIds"/>, for a row that this node has just computed and so need not validate.
+    /// </summary>
     private void AddRequestIds(Version stamp) =>
         RowWriter.WithChanges(_row, RowView.OfDecoded(stamp, Delta.Written), _changes.Written);
 
@@ -696,7 +704,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     /// <param name="row">The row that the commands ahead have produced.</param>
     /// <param name="stamp">The version of the shared write.</param>
-    /// <param name="anyValue">The quorum read was skipped, so only a command that changes any value may join.</param>
+    /// <param name="anyValue">
+    /// The quorum read was skipped, so only an unconditional update, such as INCR, may join.
+    /// </param>
     /// <param name="unnamed">The IDs of the commands just ahead that had nothing to do.</param>
     /// <param name="changed">The new row, or null if the command changes nothing.</param>
     internal bool TryApplyOnTop(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out ByteWriter? changed)
@@ -737,7 +747,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reply.Clear();
         _row.Clear();
         changes = TryRunHandler(row, stamp, out bool isRelative);
-        // A forwarded command that changes nothing cannot join: no row may record it, and its node could retry it.
+        // A forwarded command that changes nothing cannot join, because it might go unrecorded and then be retried by
+        // its node.
         if (_fault is not null || (anyValue && !isRelative) || (!changes && Request.Session is null))
             return false;
         if (changes)

@@ -1,11 +1,11 @@
-// In a linearizable database each key is a register, and a row is shown to clients only when it is chosen, which means
-// that every later write is certain to build on it. ReadOperation and ReadModifyWriteOperation check this before they
-// reply. docs/internals/linearizable.md has the argument.
+// In a linearizable database each key is an atomic register, and a row is shown to clients only when it is chosen (as
+// in Paxos), which means that every later write is certain to build on it. ReadOperation and ReadModifyWriteOperation
+// check this before they reply. docs/internals/linearizable.md has the argument.
 //
 // Finding a row on a quorum does not prove that it is chosen, because repair also spreads incomplete writes. There are
 // three proofs: this node wrote the row and a quorum acknowledged it, a committed write batch stored it, or all
-// replicas have it. Any other row is rewritten before it is shown. So is a row in which something has expired, because
-// a clock only proposes an expiry, and the register decides it.
+// replicas have it. Any other row is rewritten before it is shown. So is a row with expired data, because clocks
+// differ, and an expiry is final only once a quorum has stored it.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
@@ -23,12 +23,15 @@ internal sealed class Registers
 
     private (ulong Gate, Version Version)[]? _chosen;
 
-    /// <summary>What a change that changes nothing writes. Null: it is no edit, and in the buffer.</summary>
-    /// <param name="operation">That writes it.</param>
-    /// <param name="to">Gets the row.</param>
-    /// <param name="stamp">Of the change.</param>
-    /// <param name="row">That a quorum has.</param>
-    /// <param name="expired">What the rewrite removes.</param>
+    /// <summary>
+    /// Builds the write-back of a row for a command that changes nothing. Returns an edit for a large row, or null if
+    /// the new row was written to the buffer.
+    /// </summary>
+    /// <param name="operation">The operation that writes the row back.</param>
+    /// <param name="to">Receives the encoded row.</param>
+    /// <param name="stamp">The version of the new row.</param>
+    /// <param name="row">The merged row of a quorum.</param>
+    /// <param name="expired">The expired data that the rewrite removes.</param>
     public static LargeEdit? Rewrite(
         KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out ExpiredParts expired)
     {
@@ -51,22 +54,28 @@ internal sealed class Registers
     public void OnChosen(ulong gate, Version version) => (_chosen ??= new (ulong, Version)[CacheSlots])[gate % CacheSlots] = (gate, version);
 
     /// <summary>
-    /// No change wrote what a key holds that was never written, collected or flushed: none can be half done.
+    /// Returns whether the row is known to be chosen. The empty state of a key that was never written, was garbage
+    /// collected or was flushed always is, because it cannot come from an incomplete write.
     /// </summary>
     public bool IsChosen(KeyOperation operation, in RowView row) =>
-        operation.Replicas.Length == 1 || (row.IsDeleted && !row.NamesChanges) || _chosen?[operation.GateKey % CacheSlots] == (operation.GateKey, row.MaxVersion);
+        operation.Replicas.Length == 1 || (row.IsDeleted && !row.NamesChanges)
+            || _chosen?[operation.GateKey % CacheSlots] == (operation.GateKey, row.MaxVersion);
 
-    /// <summary>A row on which a quorum agrees may be told of as it is.</summary>
-    public bool MayShow(KeyOperation operation, in RowView row) => (!operation.Request.IsLinearizable || IsChosen(operation, row)) && !DropsExpirations(operation, row);
+    /// <summary>Returns whether a row on which a quorum agrees may be shown to a client without a rewrite.</summary>
+    public bool MayShow(KeyOperation operation, in RowView row) =>
+        (!operation.Request.IsLinearizable || IsChosen(operation, row)) && !DropsExpirations(operation, row);
 
     /// <summary>
-    /// The same for a unit of commands, which looks for itself whether something ends meanwhile. Of a large row it
-    /// cannot: its commands are run here.
+    /// Like <see cref="MayShow"/>, for a transaction, which checks by itself whether data expires while it runs. It
+    /// cannot check a large row, because commands on that row run at the coordinator.
     /// </summary>
-    public bool MayLend(KeyOperation operation, in RowView row) => MayShow(operation, row) && !(operation.Request.IsLinearizable && row is { Large: not null, HasDeadline: true });
+    public bool MayLend(KeyOperation operation, in RowView row) =>
+        MayShow(operation, row)
+        && !(operation.Request.IsLinearizable && row is { Large: not null, HasDeadline: true });
 
     /// <summary>
-    /// How long a read waits for all copies before it has a quorum decide; 0: they cannot all be asked.
+    /// Returns how long a read waits for all replicas before it falls back to a rewrite at quorum, or 0 if some replica
+    /// cannot be asked.
     /// </summary>
     public static long WaitForAllMicros(KeyOperation operation)
     {
@@ -84,8 +93,10 @@ internal sealed class Registers
     }
 
     /// <summary>
-    /// In other keyspaces the sweep has the ended fields of a hash taken out this way, so that watchers hear of it.
+    /// Returns whether the row must be rewritten without its expired data. Outside linearizable databases, only the
+    /// expiry sweep does this, for hash fields, so that watchers are notified.
     /// </summary>
     public static bool DropsExpirations(KeyOperation operation, in RowView row) =>
-        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldDeadlines)) && Expirations.HaveCome(row, operation.Shard.Now.WallMs);
+        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldDeadlines))
+            && Expirations.HaveCome(row, operation.Shard.Now.WallMs);
 }

@@ -40,9 +40,11 @@ internal sealed class SupersededWriteOperation(Shard shard, Version place, Merge
     protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
 
     /// <summary>
-    /// A later write of this node is in the row, or was at a replica before another node's took its place.
+    /// Returns whether a later write from this node is in the row, or reached a replica before another node's write
+    /// replaced it.
     /// </summary>
     protected override bool IsReplacedBy(in RowView row) => Request.Attempt.IsSupersededLocally
         ? !RowChanges.TryFind(row.Changes, Request.RequestId, out _)
-        : Request.Attempt.SupersededVersion is { IsNone: false } outranked && !row.NamesChanges && row.BaseVersion > outranked && row.BaseVersion.Actor == Shard.Clock.Actor;
+        : Request.Attempt.SupersededVersion is { IsNone: false } outranked && !row.NamesChanges
+            && row.BaseVersion > outranked && row.BaseVersion.Actor == Shard.Clock.Actor;
 }

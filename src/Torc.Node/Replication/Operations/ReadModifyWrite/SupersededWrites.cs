@@ -25,9 +25,10 @@ internal sealed class SupersededWrites(long lifeMicros)
             last = new Write(place, request.WriteLevel, now.MonotonicMicros + lifeMicros);
     }
 
-    /// <summary>A write that came after this one was made, and counts as much.</summary>
+    /// <summary>Returns whether a later write of the key has been committed at the same consistency level.</summary>
     public bool IsReplaced(Request request) =>
-        !request.Attempt.SupersededVersion.IsNone && _last.TryGetValue(request.GateKey, out Write last) && last.Stamp > request.Attempt.SupersededVersion && last.Level == request.WriteLevel;
+        !request.Attempt.SupersededVersion.IsNone && _last.TryGetValue(request.GateKey, out Write last)
+            && last.Stamp > request.Attempt.SupersededVersion && last.Level == request.WriteLevel;
 
     private void Forget(Instant now)
     {

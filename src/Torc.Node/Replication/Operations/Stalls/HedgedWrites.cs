@@ -23,7 +23,7 @@ internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) 
     private readonly List<ushort> _refusers = [];
     private Phase _phase;
     private ushort _node;
-    private bool _mayHaveWritten; // a hedge of the first write in the queue
+    private bool _mayHaveWritten; // a hedge may have applied the first write in the queue
     private bool _hasOvertaken; // a hedge has answered an earlier write
 
     private enum Phase
@@ -31,7 +31,7 @@ internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) 
         Unsent,
         Sent,
 
-        /// <summary>The hedge could not learn the result, so only the first coordinator can tell it.</summary>
+        /// <summary>The hedge could not determine the result, so only the first coordinator can provide it.</summary>
         Undecided,
     }
 
@@ -110,8 +110,9 @@ internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) 
     }
 
     /// <summary>
-    /// The first coordinator may have found nothing to do before a hedge applied an earlier write of the pipeline. Its
-    /// reply would then be out of order, so it is used only if the row names the request without its long reply.
+    /// Returns whether the first coordinator's reply can go to the client. That coordinator may have found nothing to
+    /// do before a hedge applied an earlier write of the pipeline. Its reply would then be out of order, so it is used
+    /// only if the row records the request but the reply was too long to record.
     /// </summary>
     private bool CanUse(byte[]? firstReply) => firstReply is { Length: > 0 } && !_mayHaveWritten
         && (!_hasOvertaken

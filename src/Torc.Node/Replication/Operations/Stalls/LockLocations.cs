@@ -13,7 +13,10 @@ namespace Torc.Node.Replication.Operations.Stalls;
 /// </summary>
 internal sealed class LockLocations(Shard shard)
 {
-    /// <summary>Not every lock ends with a release, so the older of two generations of this size is dropped.</summary>
+    /// <summary>
+    /// The size of each of the table's two generations. Not every lock ends with a release, so the older generation is
+    /// dropped when the newer one is full.
+    /// </summary>
     private const int GenerationLocksMax = 16_384;
 
     private Dictionary<(ulong Key, ulong Lock), ushort> _recent = [], _older = [];
@@ -67,7 +70,7 @@ internal sealed class LockLocations(Shard shard)
             Release(request, node);
     }
 
-    /// <summary>Queues a release for the node to find when it wakes. Nothing waits for the reply.</summary>
+    /// <summary>Sends a release, which the stalled node handles when it resumes. Nothing waits for the reply.</summary>
     private void Release(Request request, ushort node)
     {
         var release = new Request { Kind = CommandKind.Lock, Keyspace = request.Keyspace };

@@ -37,7 +37,10 @@ internal sealed class StalledForwards(Shard shard, RequestRouting routing)
         return node != Router.None && !shard.View.IsStalled((ushort)node);
     }
 
-    /// <summary>This node runs its own hedge like a peer's, because the client's request is still forwarded.</summary>
+    /// <summary>
+    /// Sends a hedge (a second attempt). A hedge for this node is handled like a peer's request, because the original
+    /// request object is still in use by its forward.
+    /// </summary>
     public void SendHedge(ushort node, ushort partition, ReadOnlySpan<byte> body)
     {
         if (node == shard.View.Self)
@@ -67,7 +70,9 @@ internal sealed class StalledForwards(Shard shard, RequestRouting routing)
     private bool IsStuck(ForwardOperation forward) => forward is { IsRegistered: true, IsWaiting: false }
         && shard.View.IsStalled(forward.Coordinator) && CanAvoidStalls(forward.Subject!);
 
-    /// <summary>Hedges all the requests that a line has in flight, or none, so that none overtakes another.</summary>
+    /// <summary>
+    /// Hedges all or none of one connection's in-flight requests on a key, so that they stay in order.
+    /// </summary>
     private void Hedge(ForwardOperation[] line)
     {
         ForwardOperation[] sent = line[..(Array.FindLastIndex(line, static forward => !forward.IsWaiting) + 1)];
