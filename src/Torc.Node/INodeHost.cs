@@ -12,26 +12,29 @@ public sealed record ClientDescription(
 {
     public string User { get; init; } = "default";
 
-    /// <summary>The file descriptor of its socket; -1: it has none.</summary>
+    /// <summary>The file descriptor of the socket, or -1 if there is none.</summary>
     public long Descriptor { get; init; } = -1;
 
-    /// <summary>Free memory for the command that it is sending.</summary>
+    /// <summary>The free space in the query buffer.</summary>
     public long QueryFreeBytes { get; init; }
 
-    /// <summary>Bytes of the command that has come in part.</summary>
+    /// <summary>The size of the partially received command.</summary>
     public long ArgumentBytes { get; init; }
 
-    /// <summary>Memory for replies of one round, what of it is filled, and the most that ever was.</summary>
+    /// <summary>
+    /// The capacity of the reply buffer. <see cref="ReplyBytes"/> is the part in use, and <see cref="ReplyBytesMax"/>
+    /// is the peak.
+    /// </summary>
     public long ReplyBufferBytes { get; init; }
 
     public long ReplyBytes { get; init; }
 
     public long ReplyBytesMax { get; init; }
 
-    /// <summary>All of its buffers.</summary>
+    /// <summary>The total size of the connection's buffers.</summary>
     public long MemoryBytes { get; init; }
 
-    /// <summary>CLIENT NO-EVICT and CLIENT NO-TOUCH.</summary>
+    /// <summary>Whether CLIENT NO-EVICT is on.</summary>
     public bool NoEvict { get; init; }
 
     public bool NoTouch { get; init; }
@@ -44,7 +47,7 @@ public sealed record ClientDescription(
 
     public int WatchedKeyCount { get; init; }
 
-    /// <summary>The keys that its blocked command waits for.</summary>
+    /// <summary>The keys that the client's blocked command waits for.</summary>
     public IEnumerable<byte[]> AwaitedKeys { get; init; } = [];
 
     public long TotalInputBytes { get; init; }
@@ -53,23 +56,23 @@ public sealed record ClientDescription(
 
     public long TotalCommands { get; init; }
 
-    /// <summary>Commands since MULTI; -1 outside of one.</summary>
+    /// <summary>The number of commands queued since MULTI, or -1 outside a transaction.</summary>
     public int QueuedCommands { get; init; } = -1;
 
-    /// <summary>It waits for a key to have something.</summary>
+    /// <summary>Whether the client is waiting in a blocking command such as BLPOP.</summary>
     public bool IsBlocked { get; init; }
 
-    /// <summary>What it is subscribed to.</summary>
+    /// <summary>The number of channels to which the client is subscribed.</summary>
     public int Channels { get; init; }
 
     public int Patterns { get; init; }
 
     public int ShardChannels { get; init; }
 
-    /// <summary>It sent MONITOR.</summary>
+    /// <summary>Whether the client has sent MONITOR.</summary>
     public bool IsMonitor { get; init; }
 
-    /// <summary>Null: it tracks nothing.</summary>
+    /// <summary>The CLIENT TRACKING state, or null if tracking is off.</summary>
     public Tracking? Tracking { get; init; }
 
     public bool IsSubscriber => Channels + Patterns + ShardChannels > 0;
@@ -88,12 +91,12 @@ public sealed record CertificateDescription(string Serial, long ExpiresUnixSecon
 public readonly record struct CertificatesDescription(
     CertificateDescription? Server, CertificateDescription? Client, CertificateDescription? Authority);
 
-/// <summary>What INFO says of the process.</summary>
+/// <summary>The process information that INFO reports.</summary>
 public sealed record ProcessDescription(
     string Version, int ProcessId, int Port, long UptimeSeconds, long ResidentBytes, long ManagedBytes, int Cores,
     double UserSeconds, double SystemSeconds, string OperatingSystem, string ConfigFile, string Executable)
 {
-    /// <summary>The most memory that was ever in use, looked at each second.</summary>
+    /// <summary>The peak memory usage, sampled once per second.</summary>
     public long UsedBytesMax { get; init; }
 
     /// <summary>Memory in use when the node began to serve.</summary>
@@ -111,42 +114,44 @@ public sealed record TrafficDescription(
     long ConnectionsReceived, long ConnectionsRejected, int ConnectedClients, int ClientsMax, long CommandsProcessed,
     long InputBytes, long OutputBytes, IReadOnlyList<CommandStatistics> Commands)
 {
-    /// <summary>Bytes from and to other nodes.</summary>
+    /// <summary>The bytes received from other nodes.</summary>
     public long PeerInputBytes { get; init; }
 
     public long PeerOutputBytes { get; init; }
 
-    /// <summary>Times that something was read from clients, and written to them.</summary>
+    /// <summary>The number of reads from client sockets.</summary>
     public long Reads { get; init; }
 
     public long Writes { get; init; }
 
-    /// <summary>Over the last second or so.</summary>
+    /// <summary>The rates over roughly the last second.</summary>
     public TrafficRates Rates { get; init; } = new(0, 0, 0, 0, 0);
 
     /// <summary>Connections with other nodes.</summary>
     public int PeerConnections { get; init; }
 }
 
-/// <summary>Per second.</summary>
+/// <summary>Commands and bytes per second.</summary>
 public sealed record TrafficRates(double Commands, double InputBytes, double OutputBytes, double PeerInputBytes, double PeerOutputBytes);
 
 /// <summary>One command's counts; microseconds are from dispatch to reply.</summary>
 public sealed record CommandStatistics(string Name, long Calls, long Microseconds, long Rejected, long Failed);
 
-/// <summary>What INFO says of the node's storage, summed over its shards.</summary>
+/// <summary>The storage statistics that INFO reports, summed over the node's shards.</summary>
 public sealed record StorageDescription(
     string Mode, string Durability, long LiveKeys, long Records, long RecordBytes, long DirectoryBytes,
     long ResidentBytes, int Segments, long DiskBytes, long Syncs, long CompactedBytes, bool DiskFull, int DamagesFound,
     long HintBytes = 0, long Tombstones = 0, long TombstonesCollected = 0)
 {
-    /// <summary>What records and key directories may take of the memory, when they are nowhere else; 0: no limit of that kind.</summary>
+    /// <summary>
+    /// The memory limit for records and key indexes on a node without a disk, or 0 if there is no such limit.
+    /// </summary>
     public long MemoryBytesMax { get; init; }
 
     /// <summary>How far other data centres are behind; empty when there are none.</summary>
     public IReadOnlyList<DataCentreLag> RemoteDataCentres { get; init; } = [];
 
-    /// <summary>Names and values about encryption at rest; none without it.</summary>
+    /// <summary>The INFO fields about encryption at rest. Empty if encryption is off.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Encryption { get; init; } = [];
 
     /// <summary>Bytes of the logs that are not written yet.</summary>
@@ -180,47 +185,62 @@ public interface INodeHost
     {
     }
 
-    /// <summary>A clock that goes on within a turn, to tell people what a key costs. It stands where nobody measures.</summary>
+    /// <summary>
+    /// A clock for measuring the processing time of hot keys. Unlike the time that a shard receives with its inputs, it
+    /// advances while the shard runs. It is always 0 on a host that does not measure.
+    /// </summary>
     long ClockNanos => 0;
 
-    /// <summary>The CPU time that the calling thread has used. It stands still where runs must be repeatable.</summary>
+    /// <summary>The CPU time that the calling thread has used. It is always 0 on a deterministic host.</summary>
     long ThreadCpuNanos => 0;
 
-    /// <summary>One of <see cref="Clients"/>; null when there is none with this id.</summary>
+    /// <summary>Returns the client with this ID, or null if there is none.</summary>
     ClientDescription? Describe(long clientId) => Clients.FirstOrDefault(client => client.Id == clientId);
 
-    /// <summary>Ends the connection of a client; false when there is none with this id.</summary>
+    /// <summary>Closes a client's connection. Returns false if no client has this ID.</summary>
     bool Kill(long clientId);
 
-    /// <summary>The connection of a client, ready to be sent something by the broker; null when there is none with this id.</summary>
+    /// <summary>
+    /// Returns a client's session, ready to receive messages from the pub/sub broker, or null if no client has this ID.
+    /// </summary>
     Session? FindSession(long clientId);
 
-    /// <summary>Ends the wait of a client that a command blocks; false when none does.</summary>
+    /// <summary>Interrupts a client's blocking command. Returns false if the client is not blocked.</summary>
     bool Unblock(long clientId, bool withError);
 
     /// <summary>
-    /// Asks this node's control plane for a change of the cluster; the number under which <c>ControlPlane.Requests</c> tells what became of it.
+    /// Submits a cluster change to this node's control plane. Returns the number under which
+    /// <c>ControlPlane.Requests</c> reports the outcome.
     /// </summary>
     long RequestChange(OperatorRequest wish);
 
-    /// <summary>The number of the last such request. The control plane may have to take it over yet.</summary>
+    /// <summary>The number of the last submitted change, which the control plane may not have picked up yet.</summary>
     long LastChangeRequested { get; }
 
     /// <summary>Configuration as CONFIG GET shows it, by lower-case name, in Redis's names where Redis has the setting.</summary>
     IReadOnlyDictionary<string, string> Configuration { get; }
 
-    /// <summary>CONFIG SET: changes all of these settings, by name in any letter case, or none; why it cannot, or null when it did.</summary>
+    /// <summary>
+    /// CONFIG SET: changes all of these settings or none. Names are case-insensitive. Returns an error message, or null
+    /// on success.
+    /// </summary>
     string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes);
 
-    /// <summary>CONFIG REWRITE: makes what <see cref="Configure"/> changed last beyond this run; why it cannot, or null when it did.</summary>
+    /// <summary>
+    /// CONFIG REWRITE: persists the changes made by <see cref="Configure"/>. Returns an error message, or null on
+    /// success.
+    /// </summary>
     string? RewriteConfiguration();
 
-    /// <summary><c>requirepass</c>: none, one, or two while it is changed. The same list for as long as they stay.</summary>
+    /// <summary>
+    /// The <c>requirepass</c> passwords: none, one, or two during a rotation. The same list instance is returned until
+    /// they change.
+    /// </summary>
     IReadOnlyList<byte[]> Passwords { get; }
 
     /// <summary>SHUTDOWN: asks the process to stop cleanly, for the reason given, and returns at once.</summary>
     void Stop(string why);
 
-    /// <summary>CONFIG RESETSTAT: <see cref="Traffic"/> begins anew. What the node counts itself it resets itself.</summary>
+    /// <summary>CONFIG RESETSTAT: resets <see cref="Traffic"/>. The node resets its own counters separately.</summary>
     void ResetStatistics();
 }

@@ -1,8 +1,8 @@
 namespace Torc.Node;
 
 /// <summary>
-/// Lets a shard, during its turn, read the rows of another shard of the node. That saves a transaction on several
-/// shards from stopping at each key that it has not declared.
+/// Lets a shard, while it holds its own lock, read the rows of another shard of the node. A transaction that spans
+/// shards then does not have to stop and fetch each key that it has not declared.
 /// </summary>
 public interface IShardLocks
 {

@@ -8,31 +8,37 @@ namespace Torc.Node;
 /// </summary>
 public enum NodeEventKind
 {
-    /// <summary>A version was stamped for a client write. Version, Partition. Only with <see cref="NodeOptions.TracesPromises"/>.</summary>
+    /// <summary>
+    /// A client write in Partition was assigned Version. Emitted only with <see cref="NodeOptions.TracesPromises"/>.
+    /// </summary>
     Stamped,
 
-    /// <summary>A level was met. Replicas: those counted, as bits by their index among the partition's members in the map of Epoch; Hinted: replicas counted by hints for them. Level. Version: of the write. Only with <see cref="NodeOptions.TracesPromises"/>.</summary>
+    /// <summary>
+    /// The write with Version met its consistency Level. Replicas is a bitmap of the replicas that counted, indexed by
+    /// their position among the partition's members in the map of Epoch. Hinted is a bitmap of those for which a hint
+    /// counted. Emitted only with <see cref="NodeOptions.TracesPromises"/>.
+    /// </summary>
     LevelMet,
 
-    /// <summary>A superseded write was stamped again.</summary>
+    /// <summary>A superseded write was assigned a new timestamp.</summary>
     Restamped,
 
-    /// <summary>A quorum read found replicas apart and repaired them. Count: rows sent.</summary>
+    /// <summary>A quorum read found that replicas differed, and repaired them. Count: rows sent.</summary>
     ReadRepaired,
 
-    /// <summary>A local read met a damaged record; Detail says in which file and where.</summary>
+    /// <summary>A local read found a corrupt record. Detail: the file and position.</summary>
     DamagedRead,
 
-    /// <summary>This node's copy of Partition finished its exchange and counts again.</summary>
+    /// <summary>This node's replica of Partition has caught up and is in sync again.</summary>
     PartitionComplete,
 
-    /// <summary>This node's copy of Partition may lack acknowledged writes and no longer counts.</summary>
+    /// <summary>This node's replica of Partition may lack acknowledged writes, and must catch up.</summary>
     PartitionIncomplete,
 
     /// <summary>A read or write ran out of time. Count: replicas that acknowledged.</summary>
     TimedOut,
 
-    /// <summary>A slow replica was passed by asking another.</summary>
+    /// <summary>A read asked an additional replica because the first was slow.</summary>
     SpeculativeRead,
 
     /// <summary>A peer link or greeting was refused; Detail says why.</summary>
@@ -44,13 +50,19 @@ public enum NodeEventKind
     /// <summary>A newer map is durable here and in use; Detail names its epoch.</summary>
     MapAdvanced,
 
-    /// <summary>On an operator's word this node goes on without the majority of the voters; Detail names them.</summary>
+    /// <summary>
+    /// An operator has forced this node to continue without a majority of the voters. Detail names them.
+    /// </summary>
     VotersRecovered,
 
-    /// <summary>This node's log ends before what it told a peer in an earlier run; Detail says where.</summary>
+    /// <summary>
+    /// This node's log ends before a position that it reported to a peer before a restart. Detail: the positions.
+    /// </summary>
     LogWentBack,
 
-    /// <summary>Another process runs with a copy of this node's data directory, and a peer goes by that one; Detail says which.</summary>
+    /// <summary>
+    /// A peer has accepted another process that runs with a copy of this node's data directory. Detail names the peer.
+    /// </summary>
     Replaced,
 
     /// <summary>This node was removed from its cluster; Detail says by which map.</summary>
@@ -59,58 +71,83 @@ public enum NodeEventKind
     PeerUp,
     PeerDown,
 
-    /// <summary>This node's disk is slow beside those of others, which take what they can do instead. Count: milliseconds of a sync.</summary>
+    /// <summary>
+    /// This node's disk is slow compared with those of its peers, which take over work where they can. Count: the sync
+    /// time in milliseconds.
+    /// </summary>
     DiskSlow,
 
-    /// <summary>This node's disk is as fast as others' again. Count: milliseconds of a sync.</summary>
+    /// <summary>This node's disk is no longer slow. Count: the sync time in milliseconds.</summary>
     DiskFast,
 
     /// <summary>An expired row was turned into a delete.</summary>
     Expired,
 
-    /// <summary>Comparing with a peer found rows that this copy lacked. Count: rows fetched. Node: the peer.</summary>
+    /// <summary>Anti-entropy found rows that this replica lacked. Count: rows fetched. Node: the peer.</summary>
     Repaired,
 
-    /// <summary>Every partition of a shard was compared with its other replicas. Count: pairs that could not be.</summary>
+    /// <summary>
+    /// A shard has finished comparing its partitions with their other replicas. Count: the comparisons that could not
+    /// be made.
+    /// </summary>
     RepairRoundEnded,
 
-    /// <summary>This node keeps a write for Node, a replica that is down.</summary>
+    /// <summary>This node stored a hint for Node, a replica that is down.</summary>
     HintStored,
 
-    /// <summary>This node refused to keep a write for Node: over budget, too late, or no space.</summary>
+    /// <summary>
+    /// This node refused a hint for Node, because the hint budget is spent, the hint is too late, or there is no space.
+    /// </summary>
     HintRefused,
 
-    /// <summary>A hint reached its owner durably and was forgotten. Node: whom it was kept for.</summary>
+    /// <summary>A hint is durable on its replica and was deleted here. Node: the hint's target.</summary>
     HintDelivered,
 
     /// <summary>A shard has no more hints for Node.</summary>
     HintsDelivered,
 
-    /// <summary>A shard's budget of hints for Node is spent; told once until they are delivered. Detail says how much waits.</summary>
+    /// <summary>
+    /// A shard's hint budget for Node is spent. Emitted only once until the hints are delivered. Detail: the size of
+    /// the backlog.
+    /// </summary>
     HintBudgetSpent,
 
-    /// <summary>A peer's request for a partition was not acted on: it comes from before the partition's last change, or cannot wait for a newer map. Node: the peer.</summary>
+    /// <summary>
+    /// A peer's request was refused, because its epoch predates the partition's last change, or because it needs a
+    /// newer map and cannot wait for it. Node: the peer.
+    /// </summary>
     StaleRefused,
 
-    /// <summary>Below Version nothing of Partition that this copy does not hold was ever kept: tombstones of that age are collected from now on.</summary>
+    /// <summary>
+    /// The GC watermark of Partition rose to Version. Older rows that this replica lacks now count as deleted, so
+    /// tombstones of that age can be collected.
+    /// </summary>
     FloorRaised,
 
-    /// <summary>Tombstones of Partition were forgotten. Count: how many.</summary>
+    /// <summary>Tombstones of Partition were purged. Count: how many.</summary>
     TombstonesCollected,
 
-    /// <summary>A copy that did not count held rows that the others had deleted and forgotten; they are gone. Count: rows. Node: the peer that told.</summary>
+    /// <summary>
+    /// A replica that was catching up dropped rows whose tombstones the other replicas had already collected. Count:
+    /// rows. Node: the peer that it compared with.
+    /// </summary>
     Pruned,
 
-    /// <summary>This node is no replica of the partition any more and has dropped its rows.</summary>
+    /// <summary>This node is no longer a replica of Partition, and has dropped its rows.</summary>
     PartitionDropped,
 
-    /// <summary>What the first map of a cluster cannot give of what was asked for, or why there is none, in Detail.</summary>
+    /// <summary>
+    /// The first cluster map cannot provide the requested placement, or cannot be built at all. Detail: the reason.
+    /// </summary>
     PlacementWarning,
 
     /// <summary>The hints of Partition were corrupt, and were discarded. Count: how many.</summary>
     HintsDiscarded,
 
-    /// <summary>Partition starts (Count 1) or stops (Count 0) counting toward the local levels only.</summary>
+    /// <summary>
+    /// This node's replica of Partition starts (Count 1) or stops (Count 0) counting toward only the local consistency
+    /// levels.
+    /// </summary>
     LocalSyncChanged,
 
     /// <summary>This node has learned of a failover that it survives. Detail: the lost data center.</summary>
@@ -130,6 +167,6 @@ public readonly record struct NodeEvent(
     NodeEventKind Kind, ushort Partition = 0, Version Version = default, ulong Replicas = 0, int Count = 0,
     ConsistencyLevel Level = default, ushort Node = 0, string? Detail = null, ulong Hinted = 0, ulong Epoch = 0)
 {
-    /// <summary>Of <see cref="NodeEventKind.LevelMet"/>: since the write was first sent.</summary>
+    /// <summary>For <see cref="NodeEventKind.LevelMet"/>, the time since the write was first sent.</summary>
     public long AgeMicros { get; init; }
 }

@@ -39,8 +39,8 @@ public readonly record struct Delivery(Session Session, Request? Answered, Subsc
 public sealed record Vote(AcceptorState State, ulong Number);
 
 /// <summary>
-/// Collects the effects of one turn of a shard, the broker or the control plane. The host performs them after it has
-/// released the lock, so the state machines never do I/O.
+/// Collects the effects of one turn (the handling of one batch of inputs) of a shard, the broker or the control plane.
+/// The host performs them after it has released the lock, so the state machines never do I/O.
 /// </summary>
 /// <remarks>
 /// The host sends <see cref="Immediate"/> frames and <see cref="ReadyReplies"/> at once. <see cref="Gated"/> frames and
@@ -84,8 +84,8 @@ public sealed class Outbox
     public ByteWriter KeyEvents { get; } = new(16);
 
     /// <summary>
-    /// If set, the shard wants another turn at this monotonic time, which is before its next tick. Only speed depends
-    /// on that.
+    /// If set, the shard wants another turn at this monotonic time, which is before its next tick. A missed wake-up
+    /// affects only latency, not correctness.
     /// </summary>
     public long? WakeMicros { get; set; }
 

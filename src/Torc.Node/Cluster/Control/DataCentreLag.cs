@@ -1,16 +1,20 @@
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>How far another data center lags behind the writes that this node has coordinated.</summary>
-/// <param name="DataCentre">Its name.</param>
-/// <param name="BehindMicros">Age of the oldest write that one of its replicas was to have and has not answered; 0 when there is none.</param>
-/// <param name="HintBytes">Bytes of writes that the node keeps for replicas there.</param>
+/// <param name="DataCentre">The name of the data center.</param>
+/// <param name="BehindMicros">
+/// The age of the oldest write that a replica in the data center has not acknowledged, or 0 if there is none.
+/// </param>
+/// <param name="HintBytes">The size of the hints that this node stores for replicas in the data center.</param>
 public sealed record DataCentreLag(string DataCentre, long BehindMicros, long HintBytes)
 {
-    /// <summary>One for each data centre but the node's own, in the order of their names; none when there is only one.</summary>
-    /// <param name="view">The node's.</param>
-    /// <param name="behindMicros">By node id: see <c>Shard.CollectRemoteLags</c>.</param>
-    /// <param name="hintBytes">By node id.</param>
-    public static IReadOnlyList<DataCentreLag> Of(ClusterView view, IReadOnlyDictionary<ushort, long> behindMicros, IReadOnlyDictionary<ushort, long> hintBytes)
+    /// <summary>Returns the lag of every data center except this node's own, sorted by name.</summary>
+    /// <param name="view">This node's view of the cluster.</param>
+    /// <param name="behindMicros">The replication lag by node ID, from <c>Shard.CollectRemoteLags</c>.</param>
+    /// <param name="hintBytes">The size of the stored hints by target node ID.</param>
+    public static IReadOnlyList<DataCentreLag> Of(
+        ClusterView view, IReadOnlyDictionary<ushort, long> behindMicros,
+        IReadOnlyDictionary<ushort, long> hintBytes)
     {
         if (view.Map is not { } map || map.NodeOf(view.Self) is not { } self)
             return [];

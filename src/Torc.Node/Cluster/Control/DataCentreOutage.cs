@@ -7,7 +7,7 @@ namespace Torc.Node.Cluster.Control;
 /// <summary>Finds unreachable data centers in a node's view, and says what can be done about them.</summary>
 public static class DataCentreOutage
 {
-    /// <summary>The data centers in which no member is alive, except those that were already given up.</summary>
+    /// <summary>The data centers in which no member is alive, ignoring members that are marked as gone.</summary>
     public static IEnumerable<string> Unreachable(ClusterView view) =>
         from node in view.Map!.Nodes
         where node.State != NodeState.Gone
@@ -35,7 +35,10 @@ public static class DataCentreOutage
         return new FailoverPlanner(map, dataCentre, alive).Plan(isForced);
     }
 
-    /// <summary>See <see cref="ClusterView.OutageAdvice"/>. Empty if there is none.</summary>
+    /// <summary>
+    /// Returns the advice that errors include during an outage (<see cref="ClusterView.OutageAdvice"/>), or an empty
+    /// string.
+    /// </summary>
     internal static string Advice(ClusterView view)
     {
         if (view.Map is not { DataCentreCount: > 1 } map)

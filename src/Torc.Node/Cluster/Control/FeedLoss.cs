@@ -4,8 +4,9 @@ using Torc.Core.Maps;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Breaks the change feeds when removed nodes or lost disks may have taken committed writes with them. This comes
-/// before the driver's other steps, because a readmission or a finished move erases the evidence.
+/// Marks the change feeds as broken when removed nodes or lost disks may have taken committed writes with them. This
+/// check precedes the other steps of <see cref="ChangeDriver"/>, because readmitting a node or finishing a partition
+/// move erases the evidence. A lost disk shows as a new birth (the random ID of a data directory).
 /// </summary>
 internal static class FeedLoss
 {
@@ -30,7 +31,10 @@ internal static class FeedLoss
     private static bool HasLostData(NodeInfo node, ChangeDriver.IReports reports) =>
         node.State == NodeState.Gone || (reports.IsAlive(node.Id) && reports.BirthOf(node.Id) != node.Birth);
 
-    /// <summary>A replica that is only down does not count, because a catch-up waits for its data.</summary>
+    /// <summary>
+    /// Whether a majority of the partition's replicas has lost data. A replica that is merely down does not count as
+    /// lost, because the replicas that are catching up wait for its data.
+    /// </summary>
     private static bool HasLostMajority(ClusterMap map, int partition, ChangeDriver.IReports reports)
     {
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);

@@ -12,9 +12,9 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 {
     private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
     private readonly SlowDisks _slowDisks = new();
-    private readonly HashSet<ushort> _knowOfStop = []; // over the present link
+    private readonly HashSet<ushort> _knowOfStop = []; // peers that acknowledged over their current link
     private readonly Dictionary<ushort, int> _outages = [];
-    private readonly Dictionary<ushort, ulong> _sentStatuses = []; // digests
+    private readonly Dictionary<ushort, ulong> _sentStatuses = []; // the last status digest sent to each peer
     private long _stopsSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
     private int _round;
@@ -22,24 +22,24 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     public LogPositions Positions { get; } = new(node);
 
-    /// <summary>This node is about to end.</summary>
+    /// <summary>Whether this node is shutting down.</summary>
     public bool IsSelfStopping => _stopsSinceMicros != long.MaxValue;
 
     public bool HasSlowDisk(ushort of) => of == node.Identity.Self.Id ? _slowDisks.IsOwnSlow : _slowDisks.IsSlow(of);
 
     public bool IsStopping(ushort of) => of == node.Identity.Self.Id ? IsSelfStopping : reports.IsStopping(of);
 
-    /// <summary>From now on heartbeats say that this node stops.</summary>
+    /// <summary>Announces in all further heartbeats that this node is shutting down.</summary>
     public void BeginStopping(Instant now) => _stopsSinceMicros = Math.Min(_stopsSinceMicros, now.MonotonicMicros);
 
     public long StoppingMicros(Instant now) => now.MonotonicMicros - _stopsSinceMicros;
 
-    /// <summary>A peer has answered a heartbeat that said that this node stops.</summary>
+    /// <summary>Whether the peer has echoed a heartbeat that announced this node's shutdown.</summary>
     public bool KnowsOfStop(ushort peer) => _knowOfStop.Contains(peer);
 
     /// <summary>
-    /// This node has sent the peer no writes while it considered it down. The peer may not have noticed anything, so
-    /// the next heartbeat tells it (<see cref="PeerState.ReportedOutages"/>).
+    /// Records that a peer is up again. This node sent it no writes while it was considered down. The peer may not have
+    /// noticed, so the next heartbeat reports the outage (<see cref="PeerState.ReportedOutages"/>).
     /// </summary>
     public void OnOutageEnded(ushort peer)
     {
@@ -75,7 +75,10 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         return true;
     }
 
-    /// <summary>In a large cluster, a peer has its turn once in <paramref name="stretch"/> rounds.</summary>
+    /// <summary>
+    /// Whether the peer gets a heartbeat in this round. In a large cluster, it gets one every
+    /// <paramref name="stretch"/> rounds.
+    /// </summary>
     public bool IsTurnOf(int peer, int stretch) => (peer + _round) % stretch == 0;
 
     public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)
@@ -83,14 +86,16 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         if (wasPaused)
             _slowDisks.OnResumed(now);
         if (_slowDisks.Judge(node.SyncMicros, now))
-            outbox.Events.Add(new NodeEvent(_slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast, Count: (int)(node.SyncMicros / Instant.MicrosPerMs)));
+            outbox.Events.Add(new NodeEvent(
+                _slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast,
+                Count: (int)(node.SyncMicros / Instant.MicrosPerMs)));
     }
 
     public void Take(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
     {
         if (!Positions.TryHear(from, heartbeat.Log))
         {
-            outbox.LinksToClose.Add(from); // it hears why when it comes again
+            outbox.LinksToClose.Add(from); // the peer learns the reason in its next handshake
             return;
         }
         reports.Take(from, heartbeat);
@@ -113,7 +118,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         node.Scaling?.SendLoad(to, outbox);
     }
 
-    /// <summary>Answers a heartbeat with its own time.</summary>
+    /// <summary>Replies to a heartbeat, echoing its send time so that the peer can measure the round trip.</summary>
     public void Echo(ushort to, in HeartbeatMessage heartbeat, Instant now, Outbox outbox) =>
         Write(to, PeerMessageKind.HeartbeatEcho, heartbeat.SentMicros, now, outbox);
 
@@ -131,7 +136,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     private HeartbeatMessage Status()
     {
-        // The epoch is read before the flags: flags may be of a later map than is told, never of an earlier one.
+        // Read the epoch first: the flags may describe a newer map than the reported epoch, but never an older one.
         ulong epoch = node.MapEpochInShards;
         return new HeartbeatMessage
         {

@@ -5,7 +5,7 @@ namespace Torc.Node.Cluster.Control;
 
 /// <summary>
 /// The autoscaler as <see cref="ControlPlane"/> sees it: it exchanges load reports along with heartbeats, and proposes
-/// cluster maps. All calls happen within a turn of the control plane.
+/// cluster maps. All calls happen within a turn of the control plane (the handling of one batch of inputs).
 /// </summary>
 internal interface IAutoscaler
 {
@@ -15,12 +15,12 @@ internal interface IAutoscaler
     /// <summary>Adds this node's load report to a heartbeat.</summary>
     void SendLoad(ushort to, Outbox outbox);
 
-    /// <summary>Takes a peer's load report. Returns false if the message is malformed.</summary>
+    /// <summary>Records a peer's load report. Returns false if the message is malformed.</summary>
     bool TryTakeLoad(ushort from, ReadOnlySpan<byte> body);
 
     void OnLinkDown(ushort from);
 
-    /// <summary>The members of a formed cluster with their loads.</summary>
+    /// <summary>Returns a snapshot of the members and their loads. The cluster must have formed.</summary>
     ClusterSnapshot Observe(ClusterView view, Instant now);
 
     /// <summary>Returns the map that should follow the one in use, or null.</summary>

@@ -10,22 +10,29 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 internal sealed class Joiner(FormationSettings settings)
 {
-    /// <summary>The newest map that it was shown, or null.</summary>
+    /// <summary>The newest map that a member has sent to this node, or null.</summary>
     public ClusterMap? SeenMap { get; private set; }
 
-    /// <summary>Why it is not let in, as far as it was told; empty while it only waits.</summary>
+    /// <summary>
+    /// The last known reason why this node cannot join, or empty if it is just waiting for admission.
+    /// </summary>
     public string Problem { get; private set; } = "";
 
     private bool CanJoin => SeenMap is null || settings.FindPartitionProblem(SeenMap) is null;
 
-    /// <summary>Not while it is no use: an operator would let in what cannot become a member.</summary>
+    /// <summary>
+    /// Sends a join request, unless this node's partition settings conflict with the cluster's. An operator could
+    /// otherwise admit a node that can never become a member.
+    /// </summary>
     public void Ask(NodeInfo self, PeerBuffer to)
     {
         if (CanJoin)
             new JoinRequest(SeenMap?.Epoch ?? 0, self).Write(to);
     }
 
-    /// <summary>A member's greeting, when it shows a map by which this node could be a member.</summary>
+    /// <summary>
+    /// Decodes a member's greeting. Returns null unless it contains a map that is compatible with this node's settings.
+    /// </summary>
     public Greeting? OnGreeting(ushort from, in PeerMessage message, Outbox outbox)
     {
         if (!Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Map is not { } map)

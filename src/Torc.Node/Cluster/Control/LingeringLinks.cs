@@ -8,7 +8,7 @@ internal sealed class LingeringLinks
     private const long LingerMs = 1_000;
     private readonly Dictionary<ushort, long> _dueMicros = [];
 
-    /// <summary>A map came into use: its removed nodes among those that are linked have a moment left.</summary>
+    /// <summary>Schedules the closing of the links to the nodes that a new map has removed.</summary>
     public void Use(ClusterMap map, IEnumerable<ushort> linked, Instant now)
     {
         foreach (ushort node in linked)

@@ -15,13 +15,13 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// Decides which nodes this node dials. The host opens the connections, and runs a <see cref="LinkHandshake"/> on each.
 /// </summary>
 /// <remarks>
-/// Of two members or first nodes, the one with the lower ID dials, so that each pair has one link. There are five
-/// exceptions:
+/// Between two members, or two first nodes (the nodes that create a cluster), the one with the lower ID dials, so that
+/// each pair has one link. There are five exceptions:
 /// <list type="bullet">
 /// <item>A node that has had no link at all for a while dials every node that it knows, because the map may have
 /// changed so that nobody dials it.</item>
 /// <item>A member that has had no link to another member for a while dials that member regardless of their IDs, because
-/// the other may have been away until none of the nodes that it knows was left.</item>
+/// the other may have been down for so long that all the nodes that it knows have left.</item>
 /// <item>A joining node dials its seeds and then the members that they name, so that an operator can ask any of them to
 /// admit it.</item>
 /// <item>A member whose address differs from the map dials all the others (see <see cref="AddressCorrection"/>).</item>
@@ -29,26 +29,29 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// </list>
 /// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead, and only node 0 dials during formation.
 /// </remarks>
-/// <param name="settings">What this node was told.</param>
-/// <param name="addressOf">Where a linked node said that it is, or null.</param>
+/// <param name="settings">The seeds and first nodes that this node was started with.</param>
+/// <param name="addressOf">Returns the address that a linked node has advertised, or null.</param>
 internal sealed class LinkTargets(FormationSettings settings, Func<ushort, string?> addressOf)
 {
     private const long AloneMs = 5_000;
     private const int MembersAskedMax = 64; // besides the seeds
 
-    /// <summary>A coordinated formation that takes longer may have an older node, which needs all links.</summary>
+    /// <summary>
+    /// If cluster formation through node 0 takes longer than this, a node may be running an older version that needs a
+    /// full mesh, so all links are opened.
+    /// </summary>
     private const long CoordinationMicrosMax = 5_000_000;
 
-    private readonly Dictionary<ushort, long> _seenMicros = []; // by member: the last time that there was a link with it
+    private readonly Dictionary<ushort, long> _seenMicros = []; // when each member last had a link to this node
     private long _linkedMicros = -1;
     private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone, bool IsPartial)? _made;
     private long? _allKnownSinceMicros;
     private bool _isPartial; // this node does not need links to all others
     private ImmutableArray<ushort> _missing = [];
     private ImmutableArray<JoinCandidate> _candidates = [];
-    private bool _isSettled; // the map says where all are
+    private bool _isSettled; // the map has the current address of every member
 
-    /// <summary>Replaced, never changed: readable from anywhere.</summary>
+    /// <summary>The nodes to dial. The array is immutable, so any thread may read it.</summary>
     public ImmutableArray<LinkTarget> Present { get; private set; } = [];
 
     public void OnForming(Formation formation, Instant now)
@@ -65,7 +68,10 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         _candidates = candidates;
     }
 
-    /// <summary>Takes the members to dial in <paramref name="needed"/>, which is null in a full mesh.</summary>
+    /// <summary>
+    /// Recomputes the targets if the inputs have changed. <paramref name="needed"/> lists the members to dial in a
+    /// large cluster, and is null in a full mesh.
+    /// </summary>
     public void Update(
         MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
         ImmutableArray<ushort>? needed, Instant now)
@@ -78,7 +84,9 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         ImmutableArray<ushort> missing = needed ?? MissingMembers(map, linked, now);
         if (_made == (standing, self.Id, map, isAlone, _isPartial) && missing.SequenceEqual(_missing) && _isSettled)
             return;
-        _isSettled = standing != MembershipState.Member || !(AddressCorrection.HasMoved(map!, self) || map!.Nodes.Any(static node => node.PeerAddress.Length == 0));
+        _isSettled = standing != MembershipState.Member
+            || !(AddressCorrection.HasMoved(map!, self)
+            || map!.Nodes.Any(static node => node.PeerAddress.Length == 0));
         _made = (standing, self.Id, map, isAlone, _isPartial);
         _missing = missing;
         ImmutableArray<LinkTarget> targets = [.. Choose(standing, self, map, linked, isAlone)];
@@ -88,7 +96,10 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
             Present = targets;
     }
 
-    /// <summary>In order of id; who is new in the map has as long as any to open its link.</summary>
+    /// <summary>
+    /// Returns the members that have had no link for a while, sorted by ID. A new member gets the full grace period to
+    /// open its link.
+    /// </summary>
     private ImmutableArray<ushort> MissingMembers(ClusterMap? map, IReadOnlyCollection<ushort> linked, Instant now)
     {
         if (map is null)
@@ -104,7 +115,9 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         return missing.ToImmutable();
     }
 
-    private IEnumerable<LinkTarget> Choose(MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked, bool isAlone) => standing switch
+    private IEnumerable<LinkTarget> Choose(
+        MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
+        bool isAlone) => standing switch
     {
         >= MembershipState.Removed => [],
         MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
@@ -114,7 +127,10 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         _ => OthersOf(self, map!, isAlone).Concat(_isSettled ? isAlone ? Seeds(self, map) : [] : Unlinked(self, map!, linked, isAlone)),
     };
 
-    /// <summary>Leaves out the addresses at which a new node runs, because dialing would disturb its link.</summary>
+    /// <summary>
+    /// Returns the nodes that a failover has fenced. It omits the addresses at which a new node now runs, because
+    /// dialing would disturb that node's link.
+    /// </summary>
     private IEnumerable<LinkTarget> LostNodes(NodeInfo self, ClusterMap map) =>
         from lost in map.Failovers.LostNodes.Distinct()
         where lost.PeerAddress.Length > 0 && !AddressCorrection.HasMoved(map, self)
@@ -141,8 +157,9 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     }
 
     /// <summary>
-    /// Seeds at which no linked node is. Both sides may have been told each other: then the one with the lower address dials, and the other one only after a while. Two links
-    /// that are opened at once end each other.
+    /// Returns the seeds to which there is no link yet. Two nodes may list each other as seeds, and two links that open
+    /// simultaneously close each other. The node with the lower address therefore dials first, and the other only after
+    /// a delay.
     /// </summary>
     private IEnumerable<LinkTarget> Unlinked(NodeInfo self, ClusterMap map, IReadOnlyCollection<ushort> linked, bool isAlone)
     {

@@ -18,16 +18,16 @@ namespace Torc.Node.Cluster.Control;
 
 internal sealed class LogPositions(TorcNode node)
 {
-    /// <summary>By node: what it told last. Replaced, never changed.</summary>
+    /// <summary>The last position that each peer reported, as an immutable snapshot.</summary>
     public ImmutableDictionary<ushort, LogPosition> Reported { get; private set; } = ImmutableDictionary<ushort, LogPosition>.Empty;
 
-    /// <summary>By node: which runs of it were heard. Replaced, never changed.</summary>
+    /// <summary>The runs of each peer that this node has heard from, as an immutable snapshot.</summary>
     public ImmutableDictionary<ushort, KnownRuns> Runs { get; private set; } = ImmutableDictionary<ushort, KnownRuns>.Empty;
 
-    /// <summary>This node's log ends before what it told a peer in an earlier run.</summary>
+    /// <summary>Whether this node's log ends before a position that it reported to a peer in an earlier run.</summary>
     public bool WasRolledBack { get; private set; }
 
-    /// <summary>False when that was known.</summary>
+    /// <summary>Records that this node's log was rolled back. Returns false if that was already known.</summary>
     public bool TryMarkRolledBack()
     {
         bool isNew = !WasRolledBack;
@@ -35,10 +35,13 @@ internal sealed class LogPositions(TorcNode node)
         return isNew;
     }
 
-    /// <summary>What this node tells now.</summary>
+    /// <summary>The position that this node currently reports to its peers.</summary>
     public LogPosition Own => new(node.Identity.Self.Birth, node.Identity.Incarnation, node.LogOffset);
 
-    /// <summary>False when another process has taken the place of the one that speaks: nothing that it says counts.</summary>
+    /// <summary>
+    /// Records the run that sent a report. Returns false if another process with a copy of the data directory has
+    /// replaced the sender, whose messages must then be ignored.
+    /// </summary>
     public bool TryHear(ushort from, in LogPosition told)
     {
         KnownRuns? known = Runs.GetValueOrDefault(from);
@@ -54,7 +57,10 @@ internal sealed class LogPositions(TorcNode node)
         Runs = Runs.Remove(peer);
     }
 
-    /// <summary>A run tells nothing until its own log says that it may. That does not replace what an earlier run told.</summary>
+    /// <summary>
+    /// Stores a peer's position. A run reports offset 0 until its log has recorded that it may report, and that
+    /// placeholder must not overwrite the position of an earlier run.
+    /// </summary>
     public void Take(ushort from, in LogPosition told)
     {
         if (told.Offset > 0 && Reported.GetValueOrDefault(from) != told)

@@ -14,7 +14,7 @@ public enum ProposalState
     /// <summary>The proposed map is decided.</summary>
     Won,
 
-    /// <summary>Another map took its place: plan again from that one.</summary>
+    /// <summary>A different map was decided, so the caller must plan again from that map.</summary>
     Lost,
 
     /// <summary>No majority of the voters answered. The map may still be decided later, by whoever proposes next.</summary>
@@ -52,13 +52,13 @@ public sealed class MapRegister
         _savedVote = savedVote;
     }
 
-    /// <summary>Of the last proposal.</summary>
+    /// <summary>The state of this node's latest proposal.</summary>
     public ProposalState Proposal { get; private set; }
 
-    /// <summary>A voter that was found to hold an older map, to be told the present one; -1 for none.</summary>
+    /// <summary>The ID of a voter that has an older map and must be sent the current one, or -1.</summary>
     public int VoterBehind => _proposer is { Outcome: ProposalOutcome.Running } running ? running.VoterBehind : -1;
 
-    /// <summary>This node holds this map durably: from now on it votes, and proposes, for what follows it.</summary>
+    /// <summary>Adopts a map that is durable on this node. Further votes and proposals concern its successor.</summary>
     public void Use(ClusterMap map)
     {
         Electorate electorate = Electorate.Of(map);
@@ -73,10 +73,10 @@ public sealed class MapRegister
         _proposer = new Proposer(_self, _actor, electorate, _tunables, _random.Fork($"proposals after epoch {map.Epoch}"));
     }
 
-    /// <summary>No proposal runs, and what follows the present map is not known to be decided.</summary>
+    /// <summary>Whether no proposal is running and no successor of the current map is known to be decided.</summary>
     public bool CanPropose => Proposal != ProposalState.Running && _proposer?.Outcome is ProposalOutcome.Idle or ProposalOutcome.GaveUp;
 
-    /// <summary>Proposes the map that is to follow the present one.</summary>
+    /// <summary>Proposes the successor of the current map.</summary>
     public void Propose(ClusterMap next, Instant now)
     {
         Check.That(CanPropose && next.Epoch == _map!.Epoch + 1);
@@ -87,7 +87,7 @@ public sealed class MapRegister
         _proposer!.Propose(_proposed, now);
     }
 
-    /// <summary>A message of another node; false when it is malformed.</summary>
+    /// <summary>Handles a consensus message from a peer. Returns false if it is malformed.</summary>
     public bool TryReceive(ushort from, ReadOnlySpan<byte> body, Instant now)
     {
         if (!ConsensusMessage.TryDecode(body, out ConsensusMessage? message) || message.Sender.Node != from)
@@ -98,10 +98,13 @@ public sealed class MapRegister
 
     public void Tick(Instant now) => _proposer?.Tick(now);
 
-    /// <summary>The host made a vote durable, and all that it was given before.</summary>
+    /// <summary>Called when the host has made the given vote and all earlier votes durable.</summary>
     public void OnVoteSaved(ulong number) => _acceptor!.Saved(number);
 
-    /// <summary>Moves what the machines have to say into the outbox. Call at the end of every turn.</summary>
+    /// <summary>
+    /// Moves the proposer's and the acceptor's messages to the outbox, from which the host sends them. Call it after
+    /// every batch of inputs.
+    /// </summary>
     public void Flush(Instant now, Outbox outbox)
     {
         if (_acceptor is null)
@@ -120,7 +123,9 @@ public sealed class MapRegister
         SettleProposal();
     }
 
-    /// <summary>The map that was decided to follow the present one, once, when this node learnt of one.</summary>
+    /// <summary>
+    /// Returns and clears the decided successor of the current map, or returns null if none is known.
+    /// </summary>
     public ClusterMap? TakeDecided()
     {
         ClusterMap? decided = _decided;
@@ -128,7 +133,7 @@ public sealed class MapRegister
         return decided;
     }
 
-    /// <summary>True when the message was for this node itself and has been handled.</summary>
+    /// <summary>Sends a message. Returns true if it was addressed to this node and has been handled directly.</summary>
     private bool Send(ushort to, ConsensusMessage message, Instant now, Outbox outbox)
     {
         if (to == _self.Node)
@@ -157,14 +162,20 @@ public sealed class MapRegister
             TakeDecision(_proposer.Decided.Span);
     }
 
-    /// <summary>What cannot be read is left alone: its epoch is known by other nodes, and gossip brings the map or its successor.</summary>
+    /// <summary>
+    /// Stores the decided map. A value that cannot be decoded is ignored, because other nodes know its epoch, and
+    /// gossip will deliver the map or its successor.
+    /// </summary>
     private void TakeDecision(ReadOnlySpan<byte> value)
     {
         if (ClusterMap.TryDecode(value, out ClusterMap? map) && map.ClusterId == _map!.ClusterId && map.Epoch == _map.Epoch + 1)
             _decided = map;
     }
 
-    /// <summary>One that was overtaken is settled when the newer map comes into use: that may be the proposed one.</summary>
+    /// <summary>
+    /// Updates <see cref="Proposal"/> from the proposer's outcome. If a voter already has a newer map, the result stays
+    /// open until this node adopts that map, because it may be the proposed one.
+    /// </summary>
     private void SettleProposal()
     {
         if (Proposal != ProposalState.Running)

@@ -38,7 +38,10 @@ internal sealed class MapTransfers
         MapMessages.WriteRequest(outbox.Immediate(from), _map.Epoch);
     }
 
-    /// <summary>Returns false if the question is malformed.</summary>
+    /// <summary>
+    /// Answers a map request with a delta if this node still has the requester's map, and otherwise with the full map.
+    /// Returns false if the request is malformed.
+    /// </summary>
     public bool TryAnswer(ushort from, ReadOnlySpan<byte> question, Outbox outbox)
     {
         var reader = new ByteReader(question);

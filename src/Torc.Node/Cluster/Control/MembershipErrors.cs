@@ -30,7 +30,7 @@ internal static class MembershipErrors
         "this node was declared lost in a failover, so its data is out of date; connect to the surviving data center. "
         + "To add the node again, restart it with an empty --data directory, then run torc failback on a survivor";
 
-    /// <summary>Why a node that was a member is none any more.</summary>
+    /// <summary>Returns the error that explains why a node is no longer a member.</summary>
     public static string OfFormer(MembershipState standing) => standing switch
     {
         MembershipState.Replaced => Replaced,

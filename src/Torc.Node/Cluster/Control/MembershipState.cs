@@ -5,20 +5,29 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 public enum MembershipState : byte
 {
-    /// <summary>One of the first nodes of a cluster that is not made yet, or that has not heard yet that it is.</summary>
+    /// <summary>The node is one of the initial nodes of a cluster, and has not yet seen the cluster form.</summary>
     Forming,
 
-    /// <summary>No member of any cluster: it knows some of one, and waits until an operator lets it in. It never makes a cluster.</summary>
+    /// <summary>
+    /// The node contacts the members of an existing cluster, and waits for an operator to admit it. It never forms a
+    /// cluster itself.
+    /// </summary>
     Joining,
 
     Member,
 
-    /// <summary>It was a member. Nobody talks to it any more, and it never comes back under its id and birth.</summary>
+    /// <summary>
+    /// The node was removed from the cluster. The members refuse it, and it can never return with the same node ID or
+    /// data directory.
+    /// </summary>
     Removed,
 
-    /// <summary>Another process runs with a copy of its data directory, and the others go by that one. It stays so until this process ends.</summary>
+    /// <summary>
+    /// The members have accepted another process that runs with a copy of this node's data directory. This state lasts
+    /// until the process exits.
+    /// </summary>
     Replaced,
 
-    /// <summary>A failover has removed it.</summary>
+    /// <summary>A data center failover has declared the node lost and removed it.</summary>
     Lost,
 }

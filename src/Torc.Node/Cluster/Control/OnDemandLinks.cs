@@ -27,7 +27,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
 
     private const long ShortDelayMicros = 50_000, LongDelayMicros = 500_000;
 
-    private readonly List<Peer> _active = []; // all that are not closed
+    private readonly List<Peer> _active = []; // the peers in any state but Closed
     private Peer?[] _peers = []; // by node ID
     private ushort _self;
 
@@ -53,7 +53,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
     /// <summary>The members to dial now.</summary>
     public ImmutableArray<ushort> ToDial { get; private set; } = [];
 
-    /// <summary>Null if frames for the node are never queued. Thread-safe.</summary>
+    /// <summary>Returns the node's frame queue, or null if frames for it are never queued. Thread-safe.</summary>
     public LinkQueue? QueueOf(ushort node) => Find(node)?.Queue;
 
     /// <summary>Whether there is no link to the node, although nothing has failed.</summary>
@@ -116,14 +116,17 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
         return wasIdle;
     }
 
-    /// <summary>The shards give up their requests to the peer, so the queued frames must not be sent later.</summary>
+    /// <summary>
+    /// Fails a link that is still opening. The shards abandon their requests to a peer that is down, so the queued
+    /// frames must not be sent later.
+    /// </summary>
     public void OnPeerDown(ushort node, Instant now, Outbox outbox)
     {
         if (Find(node) is { State: LinkState.Opening } peer)
             Enter(peer, LinkState.Failed, now, outbox);
     }
 
-    /// <summary>Starts dialing afresh, because the pauses between attempts have grown during the outage.</summary>
+    /// <summary>Restarts dialing, which resets the backoff that has grown during the outage.</summary>
     public void OnPeerBack(ushort node, Instant now)
     {
         if (Find(node) is not { State: LinkState.Failed, IsPermanent: false } peer)
@@ -196,7 +199,10 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
             outbox.LinksToClose.Add(from);
     }
 
-    /// <summary>A cluster that is about to shrink to a full mesh opens all its links in advance.</summary>
+    /// <summary>
+    /// Selects the peers whose links stay open. A cluster that is about to shrink to a full mesh opens all its links in
+    /// advance.
+    /// </summary>
     private Predicate<ushort> PermanentPeers(ClusterMap map)
     {
         int staying = map.Nodes.Count(static member => !member.IsGoing);

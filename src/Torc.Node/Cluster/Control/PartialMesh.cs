@@ -4,8 +4,9 @@
 // hop after the voters do, whatever the size of the cluster. Gossip needs more rounds as the cluster grows, and its
 // random partners would keep opening links.
 //
-// A node can have temporary links to all members, so those links take turns at heartbeats. Between its turns, a peer's
-// silence is excused as long as the voters report the peer and nothing here waits for its answer.
+// A node can have temporary links to all members, so it sends heartbeats over those links in rotation. A peer that is
+// skipped is "excused": its silence does not count as a failure, as long as the voters report the peer as alive and no
+// request of this node waits for it.
 
 using System.Collections.Concurrent;
 using Torc.Core.Maps;
@@ -31,7 +32,9 @@ internal sealed class PartialMesh(
 
     public bool IsEnabled => Links.IsEnabled;
 
-    /// <summary>The members whose entry in the view may be outdated. Whoever updates the view clears it.</summary>
+    /// <summary>
+    /// The members whose entry in the view may be outdated. The code that updates the view clears the list.
+    /// </summary>
     public List<ushort> Changed { get; } = [];
 
     /// <summary>Returns true if the link was closed because it was idle.</summary>
@@ -51,7 +54,9 @@ internal sealed class PartialMesh(
             _witnesses.OnUnreportedHeartbeat(from);
     }
 
-    /// <summary>Sends the heartbeats of one round. Temporary links have their turn once in so many rounds.</summary>
+    /// <summary>
+    /// Sends one round of heartbeats. A temporary link gets a heartbeat once every <paramref name="rounds"/> rounds.
+    /// </summary>
     public void SendHeartbeats(Heartbeats heartbeats, PeerHealth health, int rounds, Instant now, Outbox outbox)
     {
         ClusterView view = node.View;

@@ -15,7 +15,9 @@ using Torc.Core.Maps;
 
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>The control plane drives it. Any thread may use the public members.</summary>
+/// <summary>
+/// Delays clients after a pause. The control plane drives it, and any thread may use the public members.
+/// </summary>
 public sealed class PauseRecovery
 {
     /// <summary>A node that is cut off stops waiting after this long and continues with the map that it has.</summary>

@@ -6,8 +6,8 @@ namespace Torc.Node.Cluster.Control;
 
 /// <summary>
 /// Stores what the other members report about themselves in heartbeats and greetings: which of their replicas are in
-/// sync, which map epoch they use, and the birth of their data directory. <see cref="ClusterView"/> and
-/// <see cref="ChangeDriver"/> are based on these reports.
+/// sync, which map epoch they use, and their birth (the random ID of their data directory). <see cref="ClusterView"/>
+/// and <see cref="ChangeDriver"/> are based on these reports.
 /// </summary>
 internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, bool> isAlive) : ChangeDriver.IReports
 {
@@ -15,18 +15,20 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     private readonly Dictionary<ushort, ImmutableArray<bool>> _behind = [];
     private readonly Dictionary<ushort, ImmutableArray<bool>> _locallyInSync = [];
     private readonly Dictionary<ushort, ulong> _mapEpochs = [];
-    private readonly Dictionary<ushort, byte> _levels = []; // over the present link
+    private readonly Dictionary<ushort, byte> _levels = []; // the highest cluster level of each linked peer
     private readonly Dictionary<ushort, int> _outages = [];
     private readonly HashSet<ushort> _withHints = [];
     private readonly HashSet<ushort> _fullDisks = [];
-    private readonly HashSet<ushort> _stopping = []; // over the present link
+    private readonly HashSet<ushort> _stopping = []; // cleared when the peer's link closes
     private readonly Dictionary<ushort, NodeInfo> _greeted = [];
-    private readonly HashSet<ushort> _linked = []; // those whose greeting came over a link that is open
+    private readonly HashSet<ushort> _linked = []; // peers whose greeting arrived over a link that is still open
     private ushort[] _allPartitions = [.. node.AllPartitions];
 
     private NodeInfo Self => node.Identity.Self;
 
-    /// <summary>Drops the flags of partitions that do not exist, which peers without a map have reported.</summary>
+    /// <summary>
+    /// Drops the flags beyond the cluster's partition count, which peers may have reported before they had a map.
+    /// </summary>
     public void OnPartitionCountAdopted()
     {
         _allPartitions = [.. node.AllPartitions];
@@ -71,13 +73,21 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         TakeLocalBits(from, heartbeat.LocalBits);
     }
 
-    /// <summary>This node's own flags for the others: one bit per partition up to the last that is incomplete: nothing mostly, and never more than 2 KiB.</summary>
+    /// <summary>
+    /// Returns a bitmap of the partitions whose local replica is catching up. It ends at the last set bit, so it is
+    /// usually empty and never exceeds 2 KiB.
+    /// </summary>
     public ReadOnlySpan<byte> OwnIncompleteBits() => BitsOf(static (node, partition) => !node.IsCompleteHere(partition));
 
-    /// <summary>The same for copies that have yet to catch up.</summary>
+    /// <summary>
+    /// Returns a bitmap of the partitions whose local replica must catch up before their replica set may shrink.
+    /// </summary>
     public ReadOnlySpan<byte> OwnBehindBits() => BitsOf(static (node, partition) => node.IsBehindHere(partition));
 
-    /// <summary>The same for locally in-sync replicas. They are remembered, so that the view shows them too.</summary>
+    /// <summary>
+    /// Returns a bitmap of the partitions whose local replica is in sync only within its data center. The flags are
+    /// also stored, so that this node's own view shows them.
+    /// </summary>
     public ReadOnlySpan<byte> OwnLocalBits()
     {
         ReadOnlySpan<byte> bits = node.View.Map?.DataCentreCount > 1
@@ -89,16 +99,21 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 
     public ImmutableArray<bool> LocallyInSyncOf(ushort of) => FlagsOf(_locallyInSync, of);
 
-    /// <summary>A member as it last described itself.</summary>
+    /// <summary>Returns the member's description from its latest greeting, or else the one listed in the map.</summary>
     public NodeInfo Newest(NodeInfo listed) => listed.Id == Self.Id ? Self : _greeted.GetValueOrDefault(listed.Id, listed);
 
-    /// <summary>Where a node is that greeted over the present link, or null.</summary>
+    /// <summary>Returns the address in a peer's greeting, or null if its link is not open.</summary>
     public string? AddressOf(ushort of) => _linked.Contains(of) ? _greeted[of].PeerAddress : null;
 
-    /// <summary>One flag per partition up to the last that is incomplete.</summary>
+    /// <summary>
+    /// Returns a flag for each partition that is set if the peer's replica is catching up. Trailing unset flags may be
+    /// omitted.
+    /// </summary>
     public ImmutableArray<bool> IncompleteOf(ushort of) => FlagsOf(_incomplete, of);
 
-    /// <summary>As told by heartbeats; 0 when none came over the present link.</summary>
+    /// <summary>
+    /// Returns the epoch in the peer's last heartbeat, or 0 if none has arrived over the current link.
+    /// </summary>
     public ulong ReportedMapEpochOf(ushort of) => _mapEpochs.GetValueOrDefault(of);
 
     public ulong MapEpochOf(ushort of) => of == Self.Id ? node.MapEpochInShards : ReportedMapEpochOf(of);
@@ -149,7 +164,10 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
             all.Remove(from);
     }
 
-    /// <summary>Keeps what was known when nothing changed: views compare the incomplete ones by reference.</summary>
+    /// <summary>
+    /// Stores a peer's bitmap as flags. It keeps the old array if nothing has changed, because views compare these
+    /// arrays by reference.
+    /// </summary>
     private void Take(Dictionary<ushort, ImmutableArray<bool>> all, ushort from, ReadOnlySpan<byte> bits)
     {
         ImmutableArray<bool> known = all.GetValueOrDefault(from);
@@ -189,7 +207,8 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 
     /// <summary>
     /// A member of a large cluster reports only on the partitions that it stores, so that its flags are normally empty.
-    /// The driver of a change is not misled, because it ignores reports that are older than a partition's replica set.
+    /// That does not mislead <see cref="ChangeDriver"/>, which ignores reports that are older than a partition's
+    /// replica set.
     /// </summary>
     private ReadOnlySpan<ushort> ReportedPartitions() =>
         node.View is { UsesLinksOnDemand: true, Map: { } map } ? map.PartitionsOf(Self.Id) : _allPartitions;

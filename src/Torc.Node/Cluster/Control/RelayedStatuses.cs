@@ -1,4 +1,4 @@
-// Tells a member of a large cluster about the members to which it has no link, from the voters' reports (StatusRelay).
+// Tracks the members of a large cluster to which this node has no link, using the voters' reports (StatusRelay).
 //
 // A member has a status as long as any reachable voter hears its heartbeats, so one voter that is cut off marks nobody
 // down. Two nodes that each reach a majority of the voters share one, and so know of each other. A node without such a
@@ -28,7 +28,10 @@ internal sealed class RelayedStatuses(TorcNode node, Func<ushort, Instant, bool>
 
     public void OnLinkDown(ushort from) => _reports.Remove(from);
 
-    /// <summary>The report is stored even if this node's map does not list the sender as a voter yet.</summary>
+    /// <summary>
+    /// Stores a voter's report, even if this node's map does not list the sender as a voter yet. Returns false if the
+    /// report is malformed.
+    /// </summary>
     public bool TryReceive(ushort from, ReadOnlySpan<byte> body)
     {
         int partitions = node.PartitionCount;

@@ -3,7 +3,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>Runs <see cref="SelfHealer"/> and <see cref="RackCorrection"/> in the control plane's turns.</summary>
+/// <summary>
+/// Runs <see cref="SelfHealer"/>, which handles members that stay down, and <see cref="RackCorrection"/> on behalf of
+/// the control plane.
+/// </summary>
 public sealed class SelfHealing
 {
     private const long StepMicros = 1_000_000;
@@ -19,7 +22,7 @@ public sealed class SelfHealing
     /// <summary>Set by the host before the node starts. Self-healing is off without it.</summary>
     public IMachineCheck? Check { get; set; }
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>The status after the latest step. Thread-safe.</summary>
     public HealingStatus Status => _status;
 
     /// <summary>Returns the map that should follow the one in use, or null.</summary>

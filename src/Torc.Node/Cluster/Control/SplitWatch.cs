@@ -1,16 +1,22 @@
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>Remembers that a data center which this side has fenced keeps running as a cluster of its own.</summary>
+/// <summary>
+/// Tracks a split brain: a data center that this node's side has fenced in a failover keeps running as a separate
+/// cluster.
+/// </summary>
 public sealed class SplitWatch
 {
-    /// <summary>Links between the two sides are silent, so they time out and are opened again.</summary>
+    /// <summary>
+    /// How long the split is remembered without a link. Links between the two sides carry no traffic, so they
+    /// repeatedly time out and reopen.
+    /// </summary>
     private const long RedialMicros = 10_000_000;
 
     private readonly HashSet<ushort> _links = [];
     private volatile string? _otherSide;
     private long _linkedMicros;
 
-    /// <summary>The name of that data center, or null. Thread-safe.</summary>
+    /// <summary>The name of the fenced data center that is still running, or null. Thread-safe.</summary>
     public string? OtherSide => _otherSide;
 
     internal void OnHeard(ushort link, string dataCentre, Instant now, Outbox outbox)

@@ -13,9 +13,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// The control plane drives it. Shards call <see cref="OnAsked"/>, <see cref="OnAnswered"/>, <see cref="Watch"/>,
-/// <see cref="IsLate"/> and <see cref="IsSilent"/> from their own threads. A race between them costs at most a ping,
-/// or delays one.
+/// Tracks the responsiveness of each peer, driven by the control plane. Shards call <see cref="OnAsked"/>,
+/// <see cref="OnAnswered"/>, <see cref="Watch"/>, <see cref="IsLate"/> and <see cref="IsSilent"/> from their own
+/// threads. At worst, a race between them causes an extra ping or delays a ping.
 /// </summary>
 internal sealed class StallDetector(NodeOptions options)
 {
@@ -44,7 +44,10 @@ internal sealed class StallDetector(NodeOptions options)
             peer.AskedMicros = now.MonotonicMicros;
     }
 
-    /// <summary>Notes the requests of a turn. Answers are usually gated, and requests immediate.</summary>
+    /// <summary>
+    /// Records the peers to which a shard has just sent requests. Only immediate frames count, because the frames that
+    /// wait for the log are usually replies.
+    /// </summary>
     public void OnTurnEnded(Outbox outbox, Instant now)
     {
         for (int index = 0; index < outbox.ImmediateNodes.Count; index++)
@@ -228,7 +231,7 @@ internal sealed class StallDetector(NodeOptions options)
         public bool IsPinged; // the last ping is unanswered
         public long PingedMicros;
         public long SilentMicros; // the time without any answer since that ping
-        public long TrustedMicros; // the last tick at which it was no suspect
+        public long TrustedMicros; // the last tick at which the peer was not suspected
         public long SlowMicros; // the last tick at which a ping was overdue
         public long RoundTripMicros; // 0 until it is measured
     }

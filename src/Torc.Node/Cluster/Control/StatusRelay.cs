@@ -4,7 +4,7 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Runs on the voters of a large cluster, and tells every member the status of the members whose heartbeats arrive
+/// Runs on the voters of a large cluster, and sends every member the status of the members whose heartbeats arrive
 /// here. A new link gets all statuses and then only the changes, so a steady cluster sends nothing.
 /// <see cref="RelayedStatuses"/> is the receiving side.
 /// </summary>
@@ -14,7 +14,7 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
     public const long IntervalMicros = 100_000;
 
     private readonly Dictionary<ushort, RelayedStatus> _sent = [];
-    private readonly HashSet<ushort> _informed = []; // over the present link
+    private readonly HashSet<ushort> _informed = []; // peers that got all statuses over their current link
     private long? _readyMicros;
     private long _nextMicros;
 

@@ -3,8 +3,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Keeps a member of a large cluster from being taken for dead when only the voters have lost contact with it. A node
-/// that still receives such a member's heartbeats tells the voters.
+/// Prevents a member of a large cluster from being declared dead when only the voters have lost contact with it. A node
+/// that still receives the member's heartbeats acts as a witness, and reports them to the voters.
 /// </summary>
 internal sealed class Witnesses(NodeOptions options)
 {
@@ -16,7 +16,7 @@ internal sealed class Witnesses(NodeOptions options)
     /// <summary>A heartbeat has arrived from a member that no voter reports.</summary>
     public void OnUnreportedHeartbeat(ushort from) => _heard.Add(from);
 
-    /// <summary>The member counts as alive until a witness has had time to speak up.</summary>
+    /// <summary>Treats the member as alive for long enough that a witness can report it.</summary>
     public void Extend(ushort member, Instant now) => _aliveUntilMicros[member] =
         now.MonotonicMicros + ((2 * options.HeartbeatIntervalMs) + options.ProbeTimeoutMs) * Instant.MicrosPerMs;
 

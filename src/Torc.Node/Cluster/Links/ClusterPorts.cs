@@ -9,7 +9,7 @@ public sealed class ClusterPorts
 {
     private readonly ConcurrentDictionary<ushort, int> _ports = new();
 
-    /// <summary>0 for a node that has none, or is of a version that does not say.</summary>
+    /// <summary>Returns the node's port, or 0 if it has none or runs a version that does not report it.</summary>
     public int Of(ushort node) => _ports.GetValueOrDefault(node);
 
     public void Hear(ushort node, int port) => _ports[node] = port;

@@ -17,15 +17,18 @@ public sealed class ClusterSecret(string text)
 {
     public const int ProofBytes = HMACSHA256.HashSizeInBytes;
 
-    /// <summary>Who sees a link can try shorter ones one by one against the proofs on it.</summary>
+    /// <summary>
+    /// The recommended minimum length. An eavesdropper could brute-force a shorter secret from the proofs in a
+    /// handshake.
+    /// </summary>
     public const int LengthAdvised = 16;
 
     private readonly byte[] _key = Encoding.UTF8.GetBytes(text);
 
-    /// <summary>A proof of one side of one link.</summary>
-    /// <param name="byDialler">Whether the side that opened the connection proves.</param>
-    /// <param name="dialler">The bytes of that side's greeting.</param>
-    /// <param name="acceptor">Those of the other side's.</param>
+    /// <summary>Computes the proof that one side of a link sends.</summary>
+    /// <param name="byDialler">Whether the prover is the dialer, the side that opened the connection.</param>
+    /// <param name="dialler">The encoded greeting of the dialer.</param>
+    /// <param name="acceptor">The encoded greeting of the acceptor.</param>
     /// <param name="proof">Receives <see cref="ProofBytes"/> bytes.</param>
     public void Prove(bool byDialler, ReadOnlySpan<byte> dialler, ReadOnlySpan<byte> acceptor, Span<byte> proof)
     {
@@ -36,7 +39,7 @@ public sealed class ClusterSecret(string text)
         HMACSHA256.HashData(_key, bytes.Written, proof);
     }
 
-    /// <summary>Takes the same time for every wrong proof.</summary>
+    /// <summary>Checks a proof with a constant-time comparison.</summary>
     public bool Verify(bool byDialler, ReadOnlySpan<byte> dialler, ReadOnlySpan<byte> acceptor, ReadOnlySpan<byte> proof)
     {
         Span<byte> right = stackalloc byte[ProofBytes];
@@ -44,6 +47,6 @@ public sealed class ClusterSecret(string text)
         return CryptographicOperations.FixedTimeEquals(right, proof);
     }
 
-    /// <summary>Never the secret.</summary>
+    /// <summary>Returns a placeholder, so that the secret cannot leak into a log.</summary>
     public override string ToString() => "(cluster secret)";
 }

@@ -18,6 +18,9 @@ public static class GuestLinks
 
     public static bool IsGuest(ushort node) => node >= First;
 
-    /// <summary>A place among arrays by node: guests first, so that the arrays of a small cluster stay small.</summary>
+    /// <summary>
+    /// Returns the node's index in per-node arrays. Guests come first, so that the arrays of a small cluster stay
+    /// small.
+    /// </summary>
     public static int PlaceOf(ushort node) => node >= First ? node - First : node + Max;
 }

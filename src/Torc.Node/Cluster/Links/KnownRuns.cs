@@ -10,16 +10,18 @@ namespace Torc.Node.Cluster.Links;
 /// with a copy of the directory. From then on the run with the later start is accepted, and <see cref="LinkHandshake"/>
 /// always refuses the other. All nodes make the same choice, whichever process they met first.
 /// </remarks>
-/// <param name="Birth">Of the data directory.</param>
-/// <param name="Current">The run that is heard.</param>
-/// <param name="Earlier">Those heard before, the latest last.</param>
+/// <param name="Birth">The random ID of the data directory.</param>
+/// <param name="Current">The incarnation (run ID) of the run that is currently accepted.</param>
+/// <param name="Earlier">The incarnations of the runs that were seen before it, oldest first.</param>
 public sealed record KnownRuns(ulong Birth, ulong Current, ImmutableArray<ulong> Earlier)
 {
     public const int CountMax = 64;
 
     private const int StartCounterBits = 16;
 
-    /// <summary>The node was heard. What is remembered of another data directory is forgotten.</summary>
+    /// <summary>
+    /// Returns the state after a message from the given run. The runs of a different data directory are forgotten.
+    /// </summary>
     public static KnownRuns Hear(KnownRuns? known, ulong birth, ulong run)
     {
         if (known is null || known.Birth != birth)
@@ -30,9 +32,15 @@ public sealed record KnownRuns(ulong Birth, ulong Current, ImmutableArray<ulong>
         return new KnownRuns(birth, run, earlier.Length > CountMax ? earlier.RemoveAt(0) : earlier);
     }
 
-    /// <summary>That run is a process beside the present one, and has to give way. One that was never heard may be of a directory that was put back, whatever its number.</summary>
+    /// <summary>
+    /// Whether the given run is a second process that must yield to the current run. An unknown run never has to yield,
+    /// whatever its start counter, because it may come from a restored data directory.
+    /// </summary>
     public bool HasReplaced(ulong birth, ulong run) => Birth == birth && Current != run && Earlier.Contains(run) && Order(run) < Order(Current);
 
-    /// <summary>The start counter first, which is the end of an incarnation: a copy that is started beside the original was started once more.</summary>
+    /// <summary>
+    /// Orders runs by their start counter, the low bits of an incarnation. A clone that starts while the original is
+    /// running has the higher counter.
+    /// </summary>
     private static ulong Order(ulong run) => ulong.RotateRight(run, StartCounterBits);
 }

@@ -24,10 +24,12 @@ public enum LinkHandshakeOutcome
 {
     NeedMore,
 
-    /// <summary><see cref="LinkHandshake.Peer"/> is who it says, as far as this cluster can tell.</summary>
+    /// <summary>
+    /// <see cref="LinkHandshake.Peer"/> is accepted, and is authenticated if the cluster has a secret.
+    /// </summary>
     Done,
 
-    /// <summary><see cref="LinkHandshake.Problem"/> says why; the connection ends.</summary>
+    /// <summary>The connection must be closed. <see cref="LinkHandshake.Problem"/> gives the reason.</summary>
     Refused,
 }
 
@@ -35,70 +37,82 @@ public enum LinkHandshakeOutcome
 /// One side of the handshake of one link, without its socket. It reads at most <see cref="BytesMax"/> bytes from the
 /// peer, and the host enforces a time limit.
 /// </summary>
-/// <param name="own">What this node says of itself, with a nonce that no other connection has.</param>
-/// <param name="secret">The cluster's secret, or null when it has none; of several the one that a dialler proves.</param>
-/// <param name="expected">The node that was dialled, or null when that is not known or the peer dialled.</param>
-/// <param name="policy">Whom this node opens links with.</param>
-/// <param name="dialsAnyone">This side dialled, and takes whoever answers.</param>
+/// <param name="own">This node's greeting, with a nonce that is unique to the connection.</param>
+/// <param name="secret">
+/// The cluster secret, or null if there is none. During a rotation, this is the secret that a dialer proves.
+/// </param>
+/// <param name="expected">The node that was dialed, or null if its ID is unknown or the peer dialed.</param>
+/// <param name="policy">Decides which peers are acceptable.</param>
+/// <param name="dialsAnyone">Whether this side dialed an address and accepts any node ID there.</param>
 public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushort? expected, LinkPolicy policy, bool dialsAnyone = false)
 {
-    /// <summary>What a peer may send before it is known.</summary>
+    /// <summary>The most bytes that a peer may send before it is authenticated.</summary>
     public const int BytesMax = PeerGreeting.BytesMax + ClusterSecret.ProofBytes;
 
     private PeerGreeting _own = own with { HasSecret = secret is not null };
     private readonly byte[] _pending = new byte[Math.Max(PeerGreeting.BytesMax, ClusterSecret.ProofBytes)];
-    private byte[] _ownBytes = [], _peerBytes = []; // the greetings as they were sent: a later version's says more than this one knows
+    private byte[] _ownBytes = [], _peerBytes = []; // kept as sent, because a newer version may add unknown fields
     private int _pendingBytes;
-    private ClusterSecret? _proved; // by the peer, of those that count here
+    private ClusterSecret? _proved; // the accepted secret that the peer has proved
 
-    /// <summary>Other secrets that an acceptor takes.</summary>
+    /// <summary>Additional secrets that the acceptor allows during a rotation.</summary>
     public IReadOnlyList<ClusterSecret> AlsoAccepted { get; init; } = [];
 
-    /// <summary>This side dialled, proved the secret, and has not seen a proof of the same: the peer may know another one.</summary>
+    /// <summary>
+    /// Whether this side dialed and sent its proof, but has received no matching proof. The peer may have a different
+    /// secret.
+    /// </summary>
     public bool IsSecretInDoubt { get; private set; }
 
-    /// <summary>Known once its greeting was accepted; to be believed when the handshake is done.</summary>
+    /// <summary>The peer's greeting, once it is accepted. Do not trust it until the handshake is done.</summary>
     public PeerGreeting? Peer { get; private set; }
 
     /// <summary>Why the peer was refused, in a few words.</summary>
     public string Problem { get; private set; } = "";
 
     /// <summary>
-    /// Refused because of the log of one of the two. It has gone back in time, and the link opens when its node has taken note (<see cref="Torc.Node.Cluster.Control.LogPositions"/>); or
-    /// another process runs with a copy of it.
+    /// Whether the link was refused because of either node's log. Either the log was rolled back, and the link can open
+    /// once its node has started to catch up (<see cref="Torc.Node.Cluster.Control.LogPositions"/>), or another process
+    /// runs with a copy of the log.
     /// </summary>
     public bool IsAboutLogs { get; private set; }
 
-    /// <summary>It is this node's own log.</summary>
+    /// <summary>Whether the peer's greeting shows that this node's log was rolled back.</summary>
     public bool OwnLogRolledBack { get; private set; }
 
-    /// <summary>Another process runs with a copy of this node's data directory, and the peer goes by that one from now on (<see cref="KnownRuns"/>).</summary>
+    /// <summary>
+    /// Whether the peer has accepted another process that runs with a copy of this node's data directory
+    /// (<see cref="KnownRuns"/>).
+    /// </summary>
     public bool IsReplaced { get; private set; }
 
     /// <summary>
-    /// A member dialled a joining node that has not learned its id yet. The member drops that connection and dials
-    /// again, which is a normal part of a join.
+    /// Whether a member dialed a joining node that has not learned its ID yet. The member drops that connection and
+    /// dials again, which is a normal part of a join.
     /// </summary>
     public bool IsJoinInProgress { get; private set; }
 
-    /// <summary>What it means when the peer closes the connection now.</summary>
+    /// <summary>The error to report if the peer closes the connection at this stage.</summary>
     public string ProblemWhenClosed => Peer is null
         ? "the peer closed the connection before it sent a greeting"
         : $"{Peer.Name} closed the connection instead of proving the cluster secret; do both nodes have the same one?";
 
     private bool IsDialer => expected is not null || dialsAnyone;
 
-    /// <summary>The peer is no member, and is told maps only.</summary>
+    /// <summary>Whether the peer is not a member, and so receives only cluster maps.</summary>
     public bool IsGuest => policy.IsGuest(Peer!);
 
-    /// <summary>What this side sends before it has heard anything: nothing when the peer dialled.</summary>
+    /// <summary>Writes the dialer's greeting. The acceptor sends nothing until it has received that greeting.</summary>
     public void Start(ByteWriter to)
     {
         if (IsDialer)
             Greet(expected, to);
     }
 
-    /// <summary>Takes bytes from the front of <paramref name="input"/>, never beyond the handshake's end; what is to be sent goes to <paramref name="output"/>.</summary>
+    /// <summary>
+    /// Consumes bytes from the front of <paramref name="input"/>, never past the end of the handshake, and writes any
+    /// response to <paramref name="output"/>.
+    /// </summary>
     public LinkHandshakeOutcome Step(ref ReadOnlySpan<byte> input, ByteWriter output)
     {
         Check.That(Problem.Length == 0);
@@ -145,7 +159,10 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         _ownBytes = to.Written[start..].ToArray();
     }
 
-    /// <summary>The peer is who it says: what it knows of this node's log can be believed.</summary>
+    /// <summary>
+    /// Checks both logs for a rollback or a clone. This follows authentication, because it trusts the peer's claims
+    /// about this node's log.
+    /// </summary>
     private LinkHandshakeOutcome Conclude()
     {
         IsReplaced = Peer!.LogOfPeer.SaysReplaced(_own);
@@ -175,7 +192,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         return Refuse(problem);
     }
 
-    /// <summary>Looks at every secret that counts here, whichever it is.</summary>
+    /// <summary>Verifies the peer's proof against every accepted secret, without stopping at the first match.</summary>
     private bool HasProved()
     {
         ClusterSecret? proved = null;
@@ -200,7 +217,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
     {
         if (policy.FindProblem(_own, greeting) is { } problem)
             return problem;
-        // A removed node that runs where another should is told that it was removed.
+        // Accept a removed node that answers at another node's address, so that it learns of its removal.
         if (expected is { } wanted && greeting.Node != wanted && !policy.IsFenced(greeting.Node, greeting.Birth))
         {
             IsJoinInProgress = greeting.Node == NodeInfo.NoId;

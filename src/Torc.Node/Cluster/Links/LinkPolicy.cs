@@ -9,25 +9,30 @@ namespace Torc.Node.Cluster.Links;
 /// An immutable snapshot of the state that decides which peers this node accepts. <see cref="ControlPlane"/> publishes
 /// it, and each <see cref="LinkHandshake"/> uses the one that was current when the handshake began.
 /// </summary>
-/// <param name="Self">The node itself.</param>
-/// <param name="Membership">What it is to its cluster.</param>
-/// <param name="Map">The map that it uses, or null.</param>
-/// <param name="FirstNodes">How many nodes make the cluster; 0 for a node that joins one.</param>
+/// <param name="Self">This node.</param>
+/// <param name="Membership">This node's membership state.</param>
+/// <param name="Map">This node's cluster map, or null if it has none yet.</param>
+/// <param name="FirstNodes">
+/// The number of nodes that create the cluster, or 0 if this node joins an existing one.
+/// </param>
 public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, ClusterMap? Map, int FirstNodes)
 {
-    /// <summary>The highest <see cref="ClusterLevel"/> that the node agrees to; it goes along with its cluster's in any case.</summary>
+    /// <summary>
+    /// The highest <see cref="ClusterLevel"/> that this node agrees to upgrade to. If the cluster is already at a
+    /// higher level, the node uses that level anyway.
+    /// </summary>
     public byte LevelMax { get; init; } = ClusterLevel.Newest;
 
-    /// <summary>By node: how far its log has come, as it told last (<see cref="LogPositions"/>).</summary>
+    /// <summary>The last log position that each peer reported (<see cref="LogPositions"/>).</summary>
     public ImmutableDictionary<ushort, LogPosition> Logs { get; init; } = ImmutableDictionary<ushort, LogPosition>.Empty;
 
-    /// <summary>By node: which runs of it were heard.</summary>
+    /// <summary>The runs (process starts) of each peer that this node has heard from.</summary>
     public ImmutableDictionary<ushort, KnownRuns> Runs { get; init; } = ImmutableDictionary<ushort, KnownRuns>.Empty;
 
-    /// <summary>Another run has taken the place of this one.</summary>
+    /// <summary>Whether another process with a copy of the peer's data directory has replaced the peer.</summary>
     public bool IsReplaced(PeerGreeting peer) => Runs.GetValueOrDefault(peer.Node)?.HasReplaced(peer.Birth, peer.Incarnation) == true;
 
-    /// <summary>How the node greets on a new connection.</summary>
+    /// <summary>Builds this node's greeting for a new connection.</summary>
     public PeerGreeting Greet(int processId, ulong settingsDigest, ulong incarnation, UInt128 nonce) =>
         new(Self.Id, processId, settingsDigest, incarnation, nonce)
         {
@@ -38,7 +43,7 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
             LevelOfCluster = Map?.Level ?? 0,
         };
 
-    /// <summary>Null, or why not, in a few words.</summary>
+    /// <summary>Returns a short reason for refusing the peer, or null if it is acceptable.</summary>
     public string? FindProblem(PeerGreeting own, PeerGreeting peer)
     {
         if (Membership == MembershipState.Removed)
@@ -73,7 +78,10 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
                 + "check --first-nodes for a duplicate address";
     }
 
-    /// <summary>Nodes of neighbouring versions know a level in common; what the cluster has decided to use, all of its nodes have to know.</summary>
+    /// <summary>
+    /// Checks that the two nodes support a common cluster level, as consecutive releases do, and that both support the
+    /// level that the cluster already uses.
+    /// </summary>
     private static string? FindLevelProblem(PeerGreeting own, PeerGreeting peer)
     {
         string other = peer.Name;
@@ -90,11 +98,17 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
             : null;
     }
 
-    /// <summary>The peer is no member and is told maps only: it has no id yet, or was removed.</summary>
+    /// <summary>
+    /// Whether the peer is not a member, and so receives only cluster maps: it has no ID yet, was removed, or belongs
+    /// to the other side of a failover.
+    /// </summary>
     public bool IsGuest(PeerGreeting peer) =>
         peer.Node == NodeInfo.NoId || IsFenced(peer.Node, peer.Birth) || IsOfOtherSide(peer);
 
-    /// <summary>Ids and births of removed nodes are fenced for ever.</summary>
+    /// <summary>
+    /// Whether the node ID or the birth (the random ID of a data directory) belongs to a removed node. Both are refused
+    /// permanently.
+    /// </summary>
     public bool IsFenced(ushort node, ulong birth) => Map is { } map
         && (map.IsLost(node) || map.Removed.Any(removed => removed.Id == node || removed.Birth == birth));
 

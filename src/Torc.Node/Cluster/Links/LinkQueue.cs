@@ -30,7 +30,7 @@ public sealed class LinkQueue(ushort node)
 
     public ushort Node => node;
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Whether any frames are queued. Thread-safe.</summary>
     internal bool HasFrames => _frames is not null;
 
     /// <summary>

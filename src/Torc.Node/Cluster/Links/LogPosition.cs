@@ -4,15 +4,24 @@ namespace Torc.Node.Cluster.Links;
 /// How far a node's log, summed over its shards, had advanced in one run: <c>birth u64 | incarnation u64 | offset
 /// i64</c>. Peers remember it in order to detect a rolled-back data directory (<c>LogPositions</c>).
 /// </summary>
-/// <param name="Birth">Of the data directory; 0: nothing is known.</param>
-/// <param name="Incarnation">Of the run.</param>
-/// <param name="Offset">Sum over the shards: what lies before may have been acknowledged, and a crash that the node's durability is made for leaves it.</param>
+/// <param name="Birth">The random ID of the data directory, or 0 if the position is unknown.</param>
+/// <param name="Incarnation">The ID of the run, which is new at each start of the process.</param>
+/// <param name="Offset">
+/// The sum of the shards' log offsets. Records before it may have been acknowledged, and survive any crash that the
+/// node's durability setting covers.
+/// </param>
 public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long Offset)
 {
-    /// <summary>That data directory holds less than this now, which another run of it had told.</summary>
+    /// <summary>
+    /// Whether the greeting's sender has recovered less of its log than this position, which another run of the same
+    /// data directory had reported.
+    /// </summary>
     public bool IsBeyond(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset > run.Runs.FoundAfter(Incarnation);
 
-    /// <summary>What a node is told whose place another run has taken (<see cref="KnownRuns"/>): no log comes so far, and one that does not know what it means doubts itself.</summary>
+    /// <summary>
+    /// Returns the special position that notifies a node that another run has replaced it (<see cref="KnownRuns"/>). No
+    /// log reaches this offset, so an older version that does not recognize it assumes that its log was rolled back.
+    /// </summary>
     public static LogPosition ReplacedBy(KnownRuns other) => new(other.Birth, other.Current, long.MaxValue);
 
     public bool SaysReplaced(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset == long.MaxValue;

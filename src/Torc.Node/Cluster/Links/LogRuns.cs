@@ -1,8 +1,8 @@
 namespace Torc.Node.Cluster.Links;
 
 /// <summary>One run of a node, from a start of the process to its end: <c>incarnation u64 | found i64</c>.</summary>
-/// <param name="Incarnation">Of the run.</param>
-/// <param name="Found">How much of the log it found when it started.</param>
+/// <param name="Incarnation">The ID of the run.</param>
+/// <param name="Found">The log offset that the run recovered when it started.</param>
 public readonly record struct LogRun(ulong Incarnation, long Found)
 {
     public const int Bytes = 16;
@@ -39,15 +39,21 @@ public sealed class LogRuns : IEquatable<LogRuns>
     /// <summary>All but the newest, oldest first.</summary>
     public ReadOnlySpan<LogRun> Earlier => _runs.AsSpan(0, _runs.Length - 1);
 
-    /// <summary>With one run more. When there are too many the oldest two are forgotten, but for what the oldest found: the peer that remembers one of them takes it for lost.</summary>
+    /// <summary>
+    /// Returns these runs followed by a new run. If the list is full, the two oldest runs merge into an anonymous entry
+    /// with the older offset. A peer that still remembers either run then assumes that its writes were lost.
+    /// </summary>
     public LogRuns Then(LogRun run) => _runs.Length < CountMax ? new([.. _runs, run]) : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
 
-    /// <summary>The newest run told nobody of its log, and is followed by another: nobody will ask for it, and what that one finds is not more than this one did.</summary>
+    /// <summary>
+    /// Replaces the newest run, which never reported a position, with its successor. No peer will ask about the
+    /// replaced run, and its recovered offset carries over to the successor.
+    /// </summary>
     public LogRuns Instead(ulong incarnation) => new([.. Earlier, Newest with { Incarnation = incarnation }]);
 
     /// <summary>
-    /// How much of a run's log was found again: what the run after it found. A run that is not known here was before all of these, or was forgotten; then it is what
-    /// the oldest found.
+    /// Returns how much of a run's log survived, which is the offset that the next run recovered. An unknown run
+    /// predates this list or was dropped from it, so the result is then the offset of the oldest entry.
     /// </summary>
     public long FoundAfter(ulong incarnation)
     {
@@ -59,7 +65,10 @@ public sealed class LogRuns : IEquatable<LogRuns>
         return _runs[0].Found;
     }
 
-    /// <summary>Of a node with several logs: the runs that all know, what they found summed. A run that some do not know told nobody.</summary>
+    /// <summary>
+    /// Combines the logs of a node's shards: it keeps the runs that all logs record, and sums their recovered offsets.
+    /// A run that is missing from some log never reported a position.
+    /// </summary>
     public static LogRuns Sum(params ReadOnlySpan<LogRuns> logs)
     {
         var runs = new List<LogRun>();

@@ -2,7 +2,7 @@
 //
 //   | magic "TORCPEER" | protocol u16 | bytes u16 | node u16 | process id u32 | cluster id u64 | birth u64 |
 //   | settings digest u64 | incarnation u64 | oldest level u8 | newest level u8 | cluster's level u8 |
-//   | flags u8 (1: has secret, 2: doubts its log) | nonce 16 | recovered offset i64 |
+//   | flags u8 (1: has secret, 2: distrusts its log) | nonce 16 | recovered offset i64 |
 //   | log position of the other node | earlier runs u8, then that many log runs | port for cluster clients u16 |
 //   | optional: Sentinel port u16 (0: none), start time i64 | optional: failover ID u64 |
 //   | additions of later versions | crc32c u32 |
@@ -18,22 +18,26 @@ using Torc.Core.Maps;
 namespace Torc.Node.Cluster.Links;
 
 /// <summary>The identity that a node claims when a link opens.</summary>
-/// <param name="Node">Its id; <see cref="NodeInfo.NoId"/> for one that is to be given one.</param>
-/// <param name="ProcessId">For people.</param>
-/// <param name="SettingsDigest">Of what the first nodes must be told alike.</param>
-/// <param name="Incarnation">New at every start.</param>
-/// <param name="Nonce">Random, new for every connection: a proof for one is worth nothing on another.</param>
-/// <param name="HasSecret">Whether it was given a cluster secret: then a proof of it follows, and one is expected.</param>
+/// <param name="Node">The sender's node ID, or <see cref="NodeInfo.NoId"/> if it has not joined yet.</param>
+/// <param name="ProcessId">The sender's process ID, for error messages.</param>
+/// <param name="SettingsDigest">A hash of the settings that must be identical on all initial nodes.</param>
+/// <param name="Incarnation">The ID of the sender's run, which is new at every start of the process.</param>
+/// <param name="Nonce">A random number for each connection, so that a proof of the secret cannot be replayed.</param>
+/// <param name="HasSecret">
+/// Whether the sender has a cluster secret. If so, both sides must prove that they know it.
+/// </param>
 public sealed record PeerGreeting(
     ushort Node, int ProcessId, ulong SettingsDigest, ulong Incarnation, UInt128 Nonce = default, bool HasSecret = false)
 {
-    /// <summary>Of greetings, proofs and frames; what is in the frames is a matter of the cluster's level.</summary>
+    /// <summary>
+    /// The format version of greetings, proofs and frames. The cluster level governs the messages inside the frames.
+    /// </summary>
     public const ushort ProtocolVersion = 5;
 
-    /// <summary>What the first version with this protocol sends.</summary>
+    /// <summary>The length of a greeting from the first release with this protocol version.</summary>
     public const int BytesMin = 106;
 
-    /// <summary>What a later version may send.</summary>
+    /// <summary>The maximum length of a greeting, including the fields that later releases may add.</summary>
     public const int BytesMax = 512;
 
     private const int VersionEnd = 10;
@@ -44,37 +48,45 @@ public sealed record PeerGreeting(
     /// <summary>How messages refer to the node.</summary>
     public string Name => Node == NodeInfo.NoId ? "a node that has not joined yet" : $"node {Node}";
 
-    /// <summary>The cluster that it is a member of; 0 while it is of none.</summary>
+    /// <summary>The ID of the sender's cluster, or 0 if it is not a member yet.</summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>Of its data directory.</summary>
+    /// <summary>The random ID of the sender's data directory.</summary>
     public ulong Birth { get; init; }
 
-    /// <summary>The lowest <see cref="ClusterLevel"/> that it knows.</summary>
+    /// <summary>The lowest <see cref="ClusterLevel"/> that the sender supports.</summary>
     public byte OldestLevel { get; init; } = ClusterLevel.Oldest;
 
-    /// <summary>The highest that it knows and agrees to.</summary>
+    /// <summary>The highest cluster level that the sender supports and is configured to allow.</summary>
     public byte NewestLevel { get; init; } = ClusterLevel.Newest;
 
-    /// <summary>The level of the cluster that it is a member of; 0 while it is of none.</summary>
+    /// <summary>The current level of the sender's cluster, or 0 if it is not a member yet.</summary>
     public byte LevelOfCluster { get; init; }
 
-    /// <summary>This run and those before it, of which its log knows. How much each found is summed over the shards.</summary>
+    /// <summary>
+    /// The sender's current run and the earlier runs that its log records, with their recovered offsets summed over the
+    /// shards.
+    /// </summary>
     public LogRuns Runs { get; init; } = new(new LogRun(Incarnation, 0));
 
-    /// <summary>None of its copies counts because it was in the log that this run found.</summary>
+    /// <summary>
+    /// Whether the sender assumes that its recovered log may lack writes, so that each of its replicas must catch up
+    /// before it counts as in sync.
+    /// </summary>
     public bool DistrustsLog { get; init; }
 
-    /// <summary>What the node that is greeted told the sender last, in this run or an earlier one.</summary>
+    /// <summary>
+    /// The last log position that the recipient, in its current or an earlier run, reported to the sender.
+    /// </summary>
     public LogPosition LogOfPeer { get; init; }
 
-    /// <summary>The port for cluster clients, as they are told it; 0 without one, and from the first versions.</summary>
+    /// <summary>The advertised port for cluster clients, or 0 if there is none or an old release omits it.</summary>
     public int ClusterPort { get; init; }
 
     /// <summary>Null if the node has no Sentinel port.</summary>
     public SentinelInfo? Sentinel { get; init; }
 
-    /// <summary>The <see cref="FailoverHistory.Id"/> of its map.</summary>
+    /// <summary>The <see cref="FailoverHistory.Id"/> of the sender's map.</summary>
     public ulong FailoverId { get; init; }
 
     public void Encode(ByteWriter to)
@@ -110,14 +122,18 @@ public sealed record PeerGreeting(
         to.WriteUInt32(Crc32C.Compute(to.Written[start..]));
     }
 
-    /// <summary>How many bytes the greeting has that begins with <paramref name="bytes"/>: of too few to tell, how many tell.</summary>
+    /// <summary>
+    /// Returns the length of the greeting that begins with <paramref name="bytes"/>, or the length of the header if the
+    /// header is still incomplete.
+    /// </summary>
     public static int LengthOf(ReadOnlySpan<byte> bytes) => bytes.Length < HeadBytes
         ? HeadBytes
         : Math.Clamp((int)BinaryPrimitives.ReadUInt16LittleEndian(bytes[VersionEnd..]), BytesMin, BytesMax);
 
     /// <summary>
-    /// Decodes <see cref="LengthOf"/> bytes; on failure <paramref name="problem"/> says why in a few words. Of fewer bytes it is empty
-    /// while they may still become a greeting: other protocols have other lengths, and their sender should be told so.
+    /// Decodes a greeting, or returns null with a short reason in <paramref name="problem"/>. The reason is empty if
+    /// the input is a valid prefix of a greeting. The magic and the version are checked before the rest arrives,
+    /// because another protocol may never send enough bytes, and its sender should still get an error.
     /// </summary>
     public static PeerGreeting? TryDecode(ReadOnlySpan<byte> bytes, out string problem)
     {
@@ -140,7 +156,9 @@ public sealed record PeerGreeting(
         if (bytes.Length < length)
             return null;
         problem = "a greeting with a wrong checksum";
-        if (reader.ReadUInt16() != length || BinaryPrimitives.ReadUInt32LittleEndian(bytes[(length - sizeof(uint))..]) != Crc32C.Compute(bytes[..(length - sizeof(uint))]))
+        if (reader.ReadUInt16() != length
+            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[(length - sizeof(uint))..])
+            != Crc32C.Compute(bytes[..(length - sizeof(uint))]))
             return null;
         PeerGreeting greeting = Decode(ref reader, out int flags);
         bool isValid = flags <= (SecretFlag | DoubtsFlag) && greeting.OldestLevel <= greeting.NewestLevel && reader.Remaining >= sizeof(uint);
@@ -176,7 +194,7 @@ public sealed record PeerGreeting(
         };
     }
 
-    /// <summary>The first version with this protocol says nothing of earlier runs.</summary>
+    /// <summary>Decodes the earlier runs, which the first release with this protocol version does not send.</summary>
     private static LogRuns DecodeRuns(ref ByteReader reader, LogRun newest)
     {
         int earlier = reader.Remaining > sizeof(uint) ? Math.Min((int)reader.ReadByte(), LogRuns.CountMax - 1) : 0;

@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// The sender's causal time, <c>Unix milliseconds i64</c>, which applies to everything that follows on the link. The
-/// host sends it in a frame of its own whenever the time has changed, so other frames need no field for it.
+/// The sender's causal time, <c>Unix milliseconds i64</c>: a clock that advances with received messages, so that
+/// backups can cut all logs consistently. It applies to everything that follows on the link. The host sends it in a
+/// frame of its own whenever the time has changed, so other frames need no field for it.
 /// </summary>
 public static class CausalTimeMessage
 {
@@ -21,7 +22,7 @@ public static class CausalTimeMessage
         PeerFrame.WriteHeader(frame, message);
     }
 
-    /// <summary>Returns false unless the messages of a frame are exactly this one.</summary>
+    /// <summary>Reads the time. Returns false unless the frame consists of exactly one causal time message.</summary>
     public static bool TryRead(ReadOnlySpan<byte> messages, out long timeMs)
     {
         bool isTime = messages is [(byte)PeerMessageKind.CausalTime, ..]

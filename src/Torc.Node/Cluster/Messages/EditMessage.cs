@@ -21,15 +21,20 @@ public readonly ref struct EditMessage
 
     private byte Flags { get; init; }
 
-    /// <summary>The checksum is that of a large collection.</summary>
+    /// <summary>
+    /// Whether the checksum is a <see cref="LargeRow.Checksum"/> instead of a CRC of the encoded row.
+    /// </summary>
     public bool IsLarge => (Flags & Large) != 0;
 
-    /// <summary>It is taken as a write is, and not as one of the last writer.</summary>
+    /// <summary>
+    /// Whether the replicas have promised to accept this write (Paxos phase 1). It is then handled as an ordinary
+    /// write, without the check that the sender was the key's last writer.
+    /// </summary>
     public bool IsPromised => (Flags & Promised) != 0;
 
     public uint LastChecksum { get; private init; }
 
-    /// <summary>What the write was made on top of.</summary>
+    /// <summary>The version of the row on which the edit is based.</summary>
     public Version Last { get; private init; }
 
     public ulong Operation { get; private init; }
@@ -46,11 +51,12 @@ public readonly ref struct EditMessage
     public static EditMessage OfLargeRow(Version version, ReadOnlySpan<byte> difference, Version last, uint checksum) =>
         new() { Flags = Large, Version = version, Difference = difference, Last = last, LastChecksum = checksum };
 
-    /// <summary>The write message in it.</summary>
+    /// <summary>Returns the embedded write message.</summary>
     public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < HeadBytes ? default : body[HeadBytes..];
 
     public static void WriteTo(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> difference, Version last, uint lastChecksum,
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key,
+            Version version, ReadOnlySpan<byte> difference, Version last, uint lastChecksum,
         bool isLarge = false, bool isPromised = false, PeerMessageKind kind = PeerMessageKind.Edit)
     {
         ByteWriter body = to.Begin(kind, partition);
@@ -77,7 +83,8 @@ public readonly ref struct EditMessage
         if (row.IsChunked || !Base.Difference.TryApply(row.Encoded, Difference, scratch)
             || !RowView.TryDecode(Version, scratch.Written, out edited))
             return false;
-        // The edit that orders a hash only sets a flag, so it needs a journal.
+        // The edit that converts a hash to name order only sets a flag and moves no fields. It is therefore valid only
+        // in a large row's journal, and cannot be applied as a plain byte difference.
         return !IsLarge || !NameOrder.IsFlagged(edited.Kind, edited.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 
@@ -95,6 +102,7 @@ public readonly ref struct EditMessage
             Key = reader.ReadBlob(),
             Difference = reader.ReadBlob(),
         };
-        return !reader.Failed && reader.Remaining == 0 && message.Last.IsValid && message.Version.IsValid && message.Last < message.Version && message.Flags <= (Large | Promised);
+        return !reader.Failed && reader.Remaining == 0 && message.Last.IsValid && message.Version.IsValid
+            && message.Last < message.Version && message.Flags <= (Large | Promised);
     }
 }

@@ -8,7 +8,7 @@ namespace Torc.Node.Cluster.Messages;
 /// </summary>
 internal sealed class GossipFrames : IGossipOutbox
 {
-    /// <summary>Set for one turn.</summary>
+    /// <summary>Collects the outgoing frames. The control plane sets it while it handles a batch of inputs.</summary>
     public Outbox? Outbox { get; set; }
 
     public ByteWriter Begin(ushort to, GossipKind kind) => Outbox!.Immediate(to).Begin((PeerMessageKind)kind, PeerFrame.ControlPartition);

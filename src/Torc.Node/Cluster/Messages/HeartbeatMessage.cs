@@ -9,7 +9,7 @@ namespace Torc.Node.Cluster.Messages;
 /// <remarks>
 /// <c>sent at u64 (sender's monotonic microseconds) | wall clock i64 (ms) | map epoch u64 | sync time u32
 /// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
-/// outages) | newest level u8 | log position | incomplete bits blob | behind bits blob</c>. See
+/// outages) | newest level u8 | log position | catching-up bits blob | behind bits blob</c>. See
 /// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocalBits"/> follows
 /// unless it is empty.
 /// </remarks>
@@ -25,22 +25,25 @@ public readonly ref struct HeartbeatMessage
 
     public long WallMs { get; init; }
 
-    /// <summary>Epoch of the map by which all shards of the sender answer requests.</summary>
+    /// <summary>The epoch of the newest map that all shards of the sender have adopted.</summary>
     public ulong MapEpoch { get; init; }
 
     /// <summary>How long replies wait for a sync at the sender.</summary>
     public long SyncMicros { get; init; }
 
-    /// <summary>The sender finds its disk slow beside those of others.</summary>
+    /// <summary>The sender's disk is slow compared with those of its peers.</summary>
     public bool HasSlowDisk { get; init; }
 
     /// <summary>The sender has no space left for writes, on its disk or, without one, in its memory.</summary>
     public bool HasFullDisk { get; init; }
 
-    /// <summary>The sender keeps writes for nodes that were down.</summary>
+    /// <summary>The sender stores hints for nodes that were down.</summary>
     public bool HasHints { get; init; }
 
-    /// <summary>The sender is about to end: it finishes what it was given, and is to be given nothing more that others can do.</summary>
+    /// <summary>
+    /// The sender is shutting down. It finishes its current requests, and should get no new work that another node can
+    /// do.
+    /// </summary>
     public bool IsStopping { get; init; }
 
     /// <summary>
@@ -52,16 +55,21 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The highest <see cref="Torc.Core.Maps.ClusterLevel"/> that the sender agrees to.</summary>
     public byte Level { get; init; }
 
-    /// <summary>How far the sender's log has come.</summary>
+    /// <summary>The current position of the sender's log.</summary>
     public LogPosition Log { get; init; }
 
-    /// <summary>By that map: one bit per partition, low bit first: the sender's copy does not count.</summary>
+    /// <summary>
+    /// One bit per partition, low bit first, that is set if the sender's replica is catching up as of
+    /// <see cref="MapEpoch"/>, and so does not count toward a quorum.
+    /// </summary>
     public ReadOnlySpan<byte> IncompleteBits { get; init; }
 
-    /// <summary>The same for copies that have yet to catch up before the set of their partition may shrink.</summary>
+    /// <summary>A similar bitmap of the replicas that must catch up before their replica set may shrink.</summary>
     public ReadOnlySpan<byte> BehindBits { get; init; }
 
-    /// <summary>The incomplete replicas that count toward the local consistency levels.</summary>
+    /// <summary>
+    /// A similar bitmap of the replicas that are catching up, but already count toward the local consistency levels.
+    /// </summary>
     public ReadOnlySpan<byte> LocalBits { get; init; }
 
     internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)

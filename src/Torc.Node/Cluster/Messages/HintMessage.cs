@@ -9,7 +9,7 @@ namespace Torc.Node.Cluster.Messages;
 /// </summary>
 public readonly ref struct HintMessage
 {
-    /// <summary>In place of an operation: nobody counts this hint, so no answer is wanted.</summary>
+    /// <summary>The operation ID of a hint that counts toward no quorum, and so needs no reply.</summary>
     public const ulong NoOperation = ulong.MaxValue;
 
     public ulong Operation { get; private init; }
@@ -53,10 +53,12 @@ public readonly ref struct HintMessage
 }
 
 /// <summary>A fallback's answer to a hint, once it is durable there: <c>operation u64 | target u16 | status u8 | winner 16</c>.</summary>
-/// <param name="Operation">Of the coordinator.</param>
-/// <param name="Target">For whom the hint is.</param>
-/// <param name="Status">Superseded: a later write to the same key is kept for the same target.</param>
-/// <param name="Winner">Greatest version of the hint as it is kept now.</param>
+/// <param name="Operation">The ID of the coordinator's operation.</param>
+/// <param name="Target">The replica for which the hint is stored.</param>
+/// <param name="Status">
+/// The outcome. Superseded means that a newer write of the key is already stored for the target.
+/// </param>
+/// <param name="Winner">The highest version in the hint that is now stored.</param>
 public readonly record struct HintReply(ulong Operation, ushort Target, WriteStatus Status, Version Winner)
 {
     public void Write(PeerBuffer to, ushort partition)

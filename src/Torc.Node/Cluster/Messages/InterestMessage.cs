@@ -1,20 +1,20 @@
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// Announces how many subscribers a node has for some topics: <c>number u64 | begins u8 | { kind u8 | subscribers u32 |
-/// name blob } ...</c>. The receiver acknowledges a nonzero number with <see cref="InterestHeard"/>. If <c>begins</c>
-/// is set, the message replaces all of the sender's earlier announcements. See <c>Announcements</c>.
+/// Announces how many subscribers a node has for some topics: <c>number u64 | is reset u8 | { kind u8 | subscribers u32
+/// | name blob } ...</c>. The receiver acknowledges a nonzero number with <see cref="InterestHeard"/>. A reset replaces
+/// all of the sender's earlier announcements. See <c>Announcements</c>.
 /// </summary>
 public ref struct InterestMessage
 {
-    /// <summary>In place of a number: more follows.</summary>
+    /// <summary>The number of a message that needs no acknowledgment, because more messages follow.</summary>
     public const ulong NoAnswer = 0;
 
-    /// <summary>A topic takes so much beside its name.</summary>
+    /// <summary>The encoded size of a topic, excluding its name.</summary>
     public const int TopicBytes = 9;
 
     private ByteReader _topics;
-    private bool _isUnknown; // what the last topic is
+    private bool _isUnknown; // the last topic that was read has an unknown kind
 
     public ulong Number { get; private init; }
 
@@ -42,7 +42,10 @@ public ref struct InterestMessage
         return new InterestMessage { Number = reader.ReadUInt64(), Begins = reader.ReadByte() != 0, _topics = reader };
     }
 
-    /// <summary>The next topic. False at the end, and for what makes no sense: then <see cref="IsComplete"/> is false too.</summary>
+    /// <summary>
+    /// Reads the next topic. Returns false at the end or if the message is malformed. In the latter case,
+    /// <see cref="IsComplete"/> is false too.
+    /// </summary>
     public bool TryNext(out TopicKind kind, out ReadOnlySpan<byte> name, out int subscribers)
     {
         kind = default;
@@ -61,7 +64,7 @@ public ref struct InterestMessage
     public readonly bool IsComplete => _topics.Complete && !_isUnknown;
 }
 
-/// <summary>The sender has taken in the interests up to a number: <c>number u64</c>.</summary>
+/// <summary>Acknowledges all subscription announcements up to a number: <c>number u64</c>.</summary>
 public readonly record struct InterestHeard(ulong Number)
 {
     public void Write(PeerBuffer to)

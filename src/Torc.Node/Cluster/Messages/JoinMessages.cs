@@ -1,12 +1,12 @@
-// The control messages with which a node asks to join the cluster, over a guest link. Joiner sends the request, and
-// Admissions answers it.
+// The control messages with which a node asks to join the cluster, over a guest (nonmember) link. Joiner sends the
+// request, and Admissions answers it.
 //
 //   JoinRequest | epoch u64 of the newest map seen, 0 for none | the node, as in a cluster map; its id is ignored |
 //   JoinAnswer  | status u8 | id u16 | reason blob, UTF-8 |
 //
 // The node asks once per heartbeat interval. If the member has a newer map, a greeting with that map follows the
-// answer. The node becomes a member only when a map lists its birth. It then saves that map, and takes the ID that it
-// has in the map.
+// answer. The node becomes a member only when a map lists its birth (the random ID of its data directory). It then
+// saves that map, and takes the ID that it has in the map.
 
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
@@ -35,10 +35,10 @@ public sealed record JoinRequest(ulong Epoch, NodeInfo Node)
 
 public enum JoinStatus : byte
 {
-    /// <summary>Heard: it waits for an operator.</summary>
+    /// <summary>The request was received, and waits for an operator to admit the node.</summary>
     Waiting = 0,
 
-    /// <summary>A map lists it, under this id.</summary>
+    /// <summary>The cluster map lists the node, under the ID in the answer.</summary>
     Listed = 1,
 
     Refused = 2,

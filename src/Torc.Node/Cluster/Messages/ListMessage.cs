@@ -26,7 +26,10 @@ public readonly record struct ListMessage(ulong Operation, byte Keyspace, ulong 
     }
 }
 
-/// <summary>The listing of [from, end): <c>operation u64 | status u8 | complete u8 | end u64 | RangeListing</c>.</summary>
+/// <summary>
+/// Lists the rows in the hash range [from, end): <c>operation u64 | status u8 | in sync u8 | end u64 |
+/// RangeListing</c>.
+/// </summary>
 public readonly ref struct ListReply
 {
     public ulong Operation { get; private init; }

@@ -5,15 +5,17 @@ using Torc.Core.Scaling;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// A node's load report for the autoscaler. It follows each heartbeat from <see
-/// cref="Torc.Core.Maps.ClusterLevel.Scaling"/> on.
+/// A node's load report for the autoscaler. It follows each heartbeat from
+/// <see cref="Torc.Core.Maps.ClusterLevel.Scaling"/> on.
 /// </summary>
 /// <remarks>
 /// <c>CPU, memory fill, disk fill, u32 each (millionths) | requests per second u32 | p99 u32 (microseconds) | memory,
 /// its limit, disk, its limit, i64 each (bytes) | provisioner blob | reason blob</c>
 /// </remarks>
-/// <param name="Provisioner">The name of the sender's; empty without one.</param>
-/// <param name="Reason">What the sender says as the controller; empty when it is none.</param>
+/// <param name="Provisioner">The name of the sender's machine provisioner, or empty if it has none.</param>
+/// <param name="Reason">
+/// The autoscaler's explanation of its current decision, or empty if the sender is not the autoscaling controller.
+/// </param>
 public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reason)
 {
     private const double Millionths = 1_000_000;
@@ -21,7 +23,9 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
     public void Write(PeerBuffer to)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Load, PeerFrame.ControlPartition);
-        foreach (double figure in (ReadOnlySpan<double>)[Load.Processor * Millionths, Load.MemoryFill * Millionths, Load.DiskFill * Millionths, Load.RequestsPerSecond, Load.P99Micros])
+        foreach (double figure in (ReadOnlySpan<double>)[
+            Load.Processor * Millionths, Load.MemoryFill * Millionths, Load.DiskFill * Millionths,
+            Load.RequestsPerSecond, Load.P99Micros])
             body.WriteUInt32((uint)Math.Clamp(Math.Round(figure), 0, uint.MaxValue));
         foreach (long bytes in (ReadOnlySpan<long>)[Load.MemoryBytes, Load.MemoryBytesMax, Load.DiskBytes, Load.DiskBytesMax])
             body.WriteInt64(bytes);

@@ -22,7 +22,7 @@ public static class MapMessages
         to.End();
     }
 
-    /// <summary>Answers a question with the map when it is newer; false for a malformed one.</summary>
+    /// <summary>Sends the map if it is newer than the requester's. Returns false if the request is malformed.</summary>
     public static bool TryAnswer(ReadOnlySpan<byte> question, ClusterMap? map, ushort from, Outbox outbox)
     {
         var reader = new ByteReader(question);

@@ -28,22 +28,24 @@ public static class PeerFrame
     internal const int LengthPlace = 11;
     public const ushort ControlPartition = ushort.MaxValue;
 
-    /// <summary>Of messages about subscribers and what is published: they are for the node's broker.</summary>
+    /// <summary>The partition number of pub/sub messages, which go to the node's broker.</summary>
     public const ushort BrokerPartition = ushort.MaxValue - 1;
 
     /// <summary>Larger than the largest record (half of a 64 MiB segment) with its key and headers.</summary>
     public const int LengthMax = 72 * 1024 * 1024;
 
-    /// <summary>Of a command or a reply that goes to another node: it may come behind others in its frame.</summary>
+    /// <summary>
+    /// The maximum size of a forwarded command or reply. It leaves room for earlier messages in the same frame.
+    /// </summary>
     public const int PayloadBytesMax = LengthMax - (2 * LengthTarget);
 
-    /// <summary>A frame that has grown to this is sealed and the next one started, so that receivers start early.</summary>
+    /// <summary>A frame is sealed when it exceeds this size, so that the receiver can start processing early.</summary>
     public const int LengthTarget = 1024 * 1024;
 
-    /// <summary>A message with this partition is for the shard that holds it.</summary>
+    /// <summary>Whether the number is a real partition, whose messages go to a shard.</summary>
     public static bool IsForShard(ushort partition) => partition < BrokerPartition;
 
-    /// <summary>Reads a header: false when the length is not allowed.</summary>
+    /// <summary>Reads a frame header. Returns false if the length is out of range.</summary>
     public static bool TryReadHeader(ReadOnlySpan<byte> header, out int length, out uint checksum)
     {
         uint value = BinaryPrimitives.ReadUInt32LittleEndian(header);
@@ -74,7 +76,9 @@ public readonly ref struct PeerMessage(PeerMessageKind kind, ushort partition, u
     public ReadOnlySpan<byte> Body { get; } = body;
 }
 
-/// <summary>Walks the messages of a verified frame; <see cref="Failed"/> when the bytes do not end with a message's end.</summary>
+/// <summary>
+/// Iterates over the messages of a verified frame, and sets <see cref="Failed"/> if the last message is truncated.
+/// </summary>
 public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
 {
     private ReadOnlySpan<byte> _rest = messages;
@@ -103,7 +107,8 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
 }
 
 /// <summary>
-/// The frames that one turn sends to one peer: messages are appended, frames are sealed as they fill. One owner.
+/// Buffers the outgoing frames for one peer. Messages are appended, and frames are sealed as they fill. Not
+/// thread-safe.
 /// </summary>
 public sealed class PeerBuffer(Outbox? owner = null)
 {
@@ -152,7 +157,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
         EndMessage();
     }
 
-    /// <summary>Seals the open frame and gives all frames; valid until <see cref="Clear"/>.</summary>
+    /// <summary>Seals the open frame and returns all frames, which stay valid until <see cref="Clear"/>.</summary>
     public ReadOnlySpan<byte> Seal()
     {
         SealFrame();

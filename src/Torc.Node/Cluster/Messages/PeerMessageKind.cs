@@ -19,7 +19,7 @@ public enum PeerMessageKind : byte
     JoinRequest = 11,
     JoinAnswer = 12,
     Map = 13,
-    MapQuestion = 14,
+    MapQuestion = 14, // requests a newer cluster map
     Load = 15,
 
     Write = 16,
@@ -35,14 +35,17 @@ public enum PeerMessageKind : byte
     Hint = 26,
     HintReply = 27,
     Relay = 28,
-    PassedWrite = 29,
-    Promise = 30,
-    Follow = 31,
-    NamedForward = 32,
-    Edit = 33,
-    ChangeSet = 34,
+    PassedWrite = 29, // a write that a relay forwards within its data center
+    Promise = 30, // Paxos phase 1 of a read-modify-write
+    Follow = 31, // an update by the key's last writer, which skips phase 1
+    NamedForward = 32, // a forwarded command with a request ID
+    Edit = 33, // an update that carries only the difference from the previous row
+    ChangeSet = 34, // a write batch of the legacy commit protocol
 
-    /// <summary>A copy cannot follow the edits of a row in parts, and asks for a write of it. The body is that of a read.</summary>
+    /// <summary>
+    /// A replica cannot apply the edits of a chunked row, and asks for the full row. The body is a
+    /// <see cref="ReadMessage"/>.
+    /// </summary>
     RowWanted = 35,
     Proposal = 36,
     ProposalRefusal = 37,
@@ -54,14 +57,14 @@ public enum PeerMessageKind : byte
     TreeRootsReply = 41,
     TreeNodes = 42,
     TreeNodesReply = 43,
-    Floor = 44,
+    Floor = 44, // a step of raising the tombstone GC watermark
     FloorReply = 45,
 
     EditProposal = 46,
     ProposalChain = 47,
 
-    Interest = 48,
-    InterestHeard = 49,
+    Interest = 48, // announces pub/sub subscriptions
+    InterestHeard = 49, // acknowledges that announcement
     Publication = 50,
 
     Prepare = 51,
@@ -70,33 +73,33 @@ public enum PeerMessageKind : byte
     Resolved = 54,
     Ballot = 55,
     BallotReply = 56,
-    Claim = 57,
+    Claim = 57, // reserves contended keys for a transaction's retry
     Fetch = 58,
     FetchReply = 59,
 
-    /// <summary>An empty message that a shard sends to itself to get another turn.</summary>
+    /// <summary>An empty message that a shard sends to itself in order to be run again.</summary>
     Wake = 60,
 
-    Envelope = 61,
+    Envelope = 61, // transactions for the home of their keys, the one shard that runs them all
     EnvelopeReply = 62,
-    Routes = 63,
-    UntaggedKeys = 64,
-    RecordQuery = 65,
+    Routes = 63, // announces the homes of busy keys
+    UntaggedKeys = 64, // reports keys that transactions use together without a common hash tag
+    RecordQuery = 65, // asks for the stored results of an envelope
     RecordReply = 66,
 
-    SiteVote = 79,
+    SiteVote = 79, // a vote on a write batch, passed on within a data center
 
     MemberStatuses = 80,
-    MembersHeard = 81,
+    MembersHeard = 81, // lists live members that the voters cannot reach
     LinkIdle = 82,
     LinkClosing = 83,
 
-    Barrier = 90,
+    Barrier = 90, // a step before a change feed starts
     BarrierReply = 91,
 
     CausalTime = 96,
 
-    /// <summary>Stays within a node, and tells a shard that a request of its background work has a reply.</summary>
+    /// <summary>Notifies a shard that one of its background requests has a reply. It never leaves the node.</summary>
     BackgroundReply = 97,
-    OutboxReport = 98,
+    OutboxReport = 98, // lists keys with change feed entries to deliver
 }

@@ -11,7 +11,7 @@ public readonly ref struct PromiseMessage
 {
     private const int HeadBytes = 26;
 
-    /// <summary>The version that the change will have.</summary>
+    /// <summary>The version that the update will have.</summary>
     public Version Stamp { get; private init; }
 
     public RequestId Change { get; private init; }
@@ -19,7 +19,8 @@ public readonly ref struct PromiseMessage
     public ReadMessage Read { get; private init; }
 
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, Version stamp, RequestId change, bool mindsFlush, RequesterWatermarks? floors = null)
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
+            Version stamp, RequestId change, bool mindsFlush, RequesterWatermarks? floors = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Promise, partition);
         body.WriteVersion(stamp);
@@ -49,12 +50,12 @@ public readonly ref struct FollowMessage
 {
     private const int LastBytes = 16;
 
-    /// <summary>What the write was made on top of.</summary>
+    /// <summary>The version of the last write, on which this write is based.</summary>
     public Version Last { get; private init; }
 
     public WriteMessage Write { get; private init; }
 
-    /// <summary>The write message in it.</summary>
+    /// <summary>Returns the embedded write message.</summary>
     public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < LastBytes ? default : body[LastBytes..];
 
     public static void WriteTo(

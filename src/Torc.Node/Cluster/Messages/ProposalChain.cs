@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// A proposal that collects promises on its way to a replica: <c>count u8 | node u16 ... | kind u8 | proposal</c>. The
-/// nodes are a majority of the replicas, from the coordinator to the acceptor. The kind is
-/// <see cref="PeerMessageKind.Proposal"/> or <see cref="PeerMessageKind.EditProposal"/>.
+/// A Paxos proposal that passes through several replicas and collects their promises on the way: <c>count u8 | node u16
+/// ... | kind u8 | proposal</c>. The nodes are a majority of the replicas, from the coordinator to the acceptor. The
+/// kind is <see cref="PeerMessageKind.Proposal"/> or <see cref="PeerMessageKind.EditProposal"/>.
 /// </summary>
 public readonly ref struct ProposalChain
 {
@@ -49,7 +49,7 @@ public readonly ref struct ProposalChain
             && kind is PeerMessageKind.Proposal or PeerMessageKind.EditProposal;
     }
 
-    /// <summary>The node's place in the chain, or -1.</summary>
+    /// <summary>Returns the node's position in the chain, or -1.</summary>
     public int IndexOf(ushort node)
     {
         int index = Count - 1;

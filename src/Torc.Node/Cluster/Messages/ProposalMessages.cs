@@ -5,7 +5,9 @@ using Torc.Core.Maps;
 
 namespace Torc.Node.Cluster.Messages;
 
-/// <summary>The row that a one-round command ran on, as far as a replica needs it for a comparison.</summary>
+/// <summary>
+/// Identifies the row on which a single-round-trip update ran, so that a replica can compare it with its own row.
+/// </summary>
 /// <param name="Version">The row's version, or none if the row is absent.</param>
 /// <param name="IsDeleted">The row is absent or a tombstone.</param>
 /// <param name="GcWatermark">The GC watermark of the row's partition on the coordinator.</param>

@@ -9,27 +9,33 @@ public enum ReadStatus : byte
     Damaged = 1,
     Refused = 2,
 
-    /// <summary>The promise that was asked for is not given: a newer one was, or something newer is there. The reply names it.</summary>
+    /// <summary>
+    /// The replica refuses the Paxos promise, because it has promised or stored a newer version. The reply contains
+    /// that version.
+    /// </summary>
     Preempted = 3,
 
-    /// <summary>The change was made by another run, and its row was replaced since. The reply has its answer.</summary>
+    /// <summary>
+    /// Another attempt has already applied the update, and the row has been replaced since. The message contains the
+    /// recorded client reply, which is empty if the outcome is unknown.
+    /// </summary>
     Made = 4,
 }
 
 /// <summary>
-/// The tombstone GC watermarks of the replica whose row the answer will be merged with. See <see
-/// cref="Torc.Core.Repair.ReplicaWatermark"/>.
+/// The tombstone GC watermarks of the replica whose row the answer will be merged with. See
+/// <see cref="Torc.Core.Repair.ReplicaWatermark"/>.
 /// </summary>
 public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven);
 
 /// <summary>
-/// Asks one replica for a row or its digest: <c>operation u64 | keyspace u8 | flags u8 | key blob | floor u64 | proven
-/// u64</c>. The answer is a <see cref="ReadReply"/>.
+/// Asks one replica for a row or its digest: <c>operation u64 | keyspace u8 | flags u8 | key blob | GC watermark u64 |
+/// proven watermark u64</c>. The answer is a <see cref="ReadReply"/>.
 /// </summary>
 /// <remarks>
 /// Flag 1 asks for the row. From cluster level 5 on, flag 2 says that the sender reports its tombstone GC watermarks,
 /// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="MindsFlush"/>) occurs only within a
-/// promise.
+/// <see cref="PromiseMessage"/>.
 /// </remarks>
 public readonly ref struct ReadMessage
 {
@@ -43,24 +49,32 @@ public readonly ref struct ReadMessage
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>Null: the answer is not for a client's read.</summary>
+    /// <summary>The requester's GC watermarks, or null if the read is not for a client.</summary>
     public RequesterWatermarks? Watermarks { get; private init; }
 
-    /// <summary>Another run may have made the change that it is for. A copy that was flushed since, and so has forgotten, says that it cannot tell.</summary>
+    /// <summary>
+    /// Set if another attempt may already have applied the update. A replica whose database was flushed since then has
+    /// lost the request ID, and must reply that the outcome is unknown.
+    /// </summary>
     public bool MindsFlush { get; private init; }
 
-    public static void Write(PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, RequesterWatermarks? floors = null)
+    public static void Write(
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
+        RequesterWatermarks? floors = null)
     {
         WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key, floors);
         to.End();
     }
 
-    /// <summary>The body alone, within another message.</summary>
-    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, RequesterWatermarks? floors = null, bool mindsFlush = false)
+    /// <summary>Writes only the body, for embedding in another message.</summary>
+    public static void WriteBody(
+        ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
+        RequesterWatermarks? floors = null, bool mindsFlush = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
-        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : ReportsWatermarksFlag) | (floors?.Proven > 0 ? HasWatermarksFlag : 0) | (mindsFlush ? MindsFlushFlag : 0)));
+        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : ReportsWatermarksFlag)
+            | (floors?.Proven > 0 ? HasWatermarksFlag : 0) | (mindsFlush ? MindsFlushFlag : 0)));
         body.WriteBlob(key);
         if (floors is not { Proven: > 0 } told)
             return;
@@ -68,7 +82,7 @@ public readonly ref struct ReadMessage
         body.WriteUInt64(told.Proven);
     }
 
-    /// <summary>Only the key.</summary>
+    /// <summary>Reads only the keyspace and the key. Returns false if the message is malformed.</summary>
     public static bool TryReadKey(ReadOnlySpan<byte> body, out byte keyspace, out ReadOnlySpan<byte> key)
     {
         bool complete = TryRead(body, out ReadMessage message);
@@ -89,15 +103,17 @@ public readonly ref struct ReadMessage
             WantsData = (flags & WantsDataFlag) != 0,
             MindsFlush = (flags & MindsFlushFlag) != 0,
             Key = reader.ReadBlob(),
-            Watermarks = (flags & HasWatermarksFlag) != 0 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64()) : (flags & ReportsWatermarksFlag) != 0 ? default(RequesterWatermarks) : null,
+            Watermarks = (flags & HasWatermarksFlag) != 0
+                ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())
+                : (flags & ReportsWatermarksFlag) != 0 ? default(RequesterWatermarks) : null,
         };
         return reader.Complete;
     }
 }
 
 /// <summary>
-/// A replica's answer: <c>operation u64 | status u8 | complete u8 | has data u8 | digest u64 | version 16 | row blob</c>.
-/// An absent row has digest 0 and no version.
+/// A replica's reply to a read: <c>operation u64 | status u8 | in sync u8 | has data u8 | digest u64 | version 16 | row
+/// blob</c>. An absent row has digest 0 and no version.
 /// </summary>
 public readonly ref struct ReadReply
 {
@@ -117,7 +133,10 @@ public readonly ref struct ReadReply
 
     public Version MaxVersion { get; private init; }
 
-    /// <summary>With <see cref="ReadStatus.Made"/>: the <see cref="RecordedReply"/>, which may have a tag.</summary>
+    /// <summary>
+    /// With <see cref="ReadStatus.Made"/>, the client reply of the earlier attempt, encoded as a
+    /// <see cref="RecordedReply"/> with its optional tag.
+    /// </summary>
     public ReadOnlySpan<byte> Answer { get; private init; }
 
     /// <summary>The row when <see cref="HasData"/>; absent otherwise.</summary>

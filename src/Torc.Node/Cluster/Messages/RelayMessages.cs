@@ -16,10 +16,10 @@ public readonly ref struct RelayMessage
         WriteBody = write;
     }
 
-    /// <summary>How many others.</summary>
+    /// <summary>The number of replicas to which the relay forwards the write.</summary>
     public int Count => _nodes.Length / sizeof(ushort);
 
-    /// <summary>The body of a Write, to be handled as if the coordinator had sent that.</summary>
+    /// <summary>The body of a <see cref="WriteMessage"/>, which the relay handles like a direct write.</summary>
     public ReadOnlySpan<byte> WriteBody { get; }
 
     public ushort NodeAt(int index) => BinaryPrimitives.ReadUInt16LittleEndian(_nodes[(index * sizeof(ushort))..]);
@@ -52,7 +52,7 @@ public readonly ref struct PassedWriteMessage
 {
     public ushort Coordinator { get; private init; }
 
-    /// <summary>The body of a Write, to be handled as if the coordinator had sent that.</summary>
+    /// <summary>The body of a <see cref="WriteMessage"/>, which is handled as if the coordinator had sent it.</summary>
     public ReadOnlySpan<byte> WriteBody { get; private init; }
 
     public static void Write(PeerBuffer to, ushort partition, ushort coordinator, ReadOnlySpan<byte> writeBody)

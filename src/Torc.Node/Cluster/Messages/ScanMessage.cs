@@ -29,8 +29,9 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
 }
 
 /// <summary>
-/// A range of rows: <c>operation u64 | status u8 | complete u8 | end u64 | floor 16 | count u32 | entries</c>, an entry being
-/// <c>hash u64 | version 16 | key blob | row without values blob</c>, in order of (hash, key). end 0: the range is the last.
+/// A range of rows: <c>operation u64 | status u8 | in sync u8 | end u64 | flush watermark 16 | count u32 | entries</c>.
+/// Each entry is <c>hash u64 | version 16 | key blob | row without values blob</c>, sorted by hash and key. An end of 0
+/// marks the last range.
 /// </summary>
 public static class ScanReply
 {
@@ -91,7 +92,10 @@ public readonly ref struct ScanReplyView
 
     public ulong End { get; init; }
 
-    /// <summary>The sender's floor: rows that are not above it are deleted, though another replica may still list them.</summary>
+    /// <summary>
+    /// The version of the sender's last FLUSHDB. Rows at or below it are deleted, although another replica may still
+    /// list them.
+    /// </summary>
     public Version FlushVersion { get; init; }
 
     public int Count { get; init; }

@@ -12,9 +12,12 @@ public enum TopicKind : byte
     /// <summary>PSUBSCRIBE: all channels whose names match.</summary>
     Pattern = 1,
 
-    /// <summary>SSUBSCRIBE, SPUBLISH. Their names are apart from those of other channels.</summary>
+    /// <summary>SSUBSCRIBE, SPUBLISH. Shard channels have their own namespace.</summary>
     ShardChannel = 2,
 
-    /// <summary>Keyspace notifications: its name says which kinds a node is to be told of, as a number. One of them asks for all that is stored, for tracking clients.</summary>
+    /// <summary>
+    /// Keyspace notifications. The topic name is a number whose bits select the kinds of event that a node wants. One
+    /// such topic covers every stored write, for CLIENT TRACKING.
+    /// </summary>
     KeyEvents = 3,
 }

@@ -6,9 +6,9 @@ namespace Torc.Node.Cluster.Messages;
 /// do not know it. The answer is a <see cref="TreeRootsReply"/>, and a <see cref="TreeNodesMessage"/> then descends
 /// into a tree that differs.
 /// </summary>
-/// <param name="Operation">Of the asker.</param>
-/// <param name="WantsWatermarks">The answer is to tell the garbage floor too.</param>
-/// <param name="WantsPromises">And behind it the highest promise.</param>
+/// <param name="Operation">The ID of the requester's operation.</param>
+/// <param name="WantsWatermarks">Whether the reply should include the GC watermarks.</param>
+/// <param name="WantsPromises">Whether the highest version promised in Paxos should follow the watermarks.</param>
 public readonly record struct TreeRootsMessage(ulong Operation, bool WantsWatermarks, bool WantsPromises = false)
 {
     public void Write(PeerBuffer to, ushort partition)
@@ -30,7 +30,11 @@ public readonly record struct TreeRootsMessage(ulong Operation, bool WantsWaterm
     }
 }
 
-/// <summary>The roots, one for each keyspace with rows: <c>operation u64 | complete u8 | floor u64 | proven u64 | promised 16 | roots</c>, stamps and version only when they were asked for, roots as <c>Core/Repair/PeerRoot</c> says.</summary>
+/// <summary>
+/// The Merkle roots, one for each keyspace with rows: <c>operation u64 | in sync u8 | GC watermark u64 | proven
+/// watermark u64 | promised version 16 | roots</c>. The watermarks and the version are present only if requested.
+/// <c>PeerRoot</c> defines the format of a root.
+/// </summary>
 public readonly ref struct TreeRootsReply
 {
     public ulong Operation { get; private init; }
@@ -41,7 +45,7 @@ public readonly ref struct TreeRootsReply
 
     private byte Sync { get; init; }
 
-    /// <summary>What follows: the asker knows whether it begins with floors.</summary>
+    /// <summary>The unparsed remainder. Only the requester knows whether it begins with watermarks.</summary>
     public ReadOnlySpan<byte> Rest { get; private init; }
 
     public static ByteWriter Begin(
@@ -71,7 +75,10 @@ public readonly ref struct TreeRootsReply
         return !reader.Failed;
     }
 
-    /// <summary>The garbage floor in force there, and the stamp below which what it holds is proved not to be deleted, as <c>Core/Repair/ReplicaWatermark</c> says; both 0 when they were not asked for.</summary>
+    /// <summary>
+    /// Splits the remainder into the sender's GC watermark, the timestamp up to which its rows are proven not to be
+    /// deleted (see <c>ReplicaWatermark</c>), and the roots. Both timestamps are 0 unless they were requested.
+    /// </summary>
     public bool TryReadRest(bool hasFloors, out ulong floor, out ulong proven, out ReadOnlySpan<byte> roots)
     {
         var reader = new ByteReader(Rest);
@@ -91,7 +98,7 @@ public readonly ref struct TreeNodesMessage
 
     public int Level { get; private init; }
 
-    /// <summary>Four bytes each.</summary>
+    /// <summary>The indexes of the tree nodes, four bytes each.</summary>
     public ReadOnlySpan<byte> Nodes { get; private init; }
 
     public static void Write(PeerBuffer to, ushort partition, ulong operation, byte keyspace, int level, ReadOnlySpan<int> nodes)
@@ -120,7 +127,10 @@ public readonly ref struct TreeNodesMessage
     }
 }
 
-/// <summary>All children of the nodes asked for, in order: <c>operation u64 | answered u8 | hash u64 ...</c>. Answered 0: there is no tree so deep now.</summary>
+/// <summary>
+/// The hashes of all children of the requested nodes, in order: <c>operation u64 | answered u8 | hash u64 ...</c>. The
+/// answered byte is 0 if the sender currently has no tree of that depth.
+/// </summary>
 public readonly ref struct TreeNodesReply
 {
     public ulong Operation { get; private init; }

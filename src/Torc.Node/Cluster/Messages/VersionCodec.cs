@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Torc.Node.Cluster.Messages;
 
-/// <summary>Encodes a version for the wire: the timestamp and then the actor, 8 bytes each.</summary>
+/// <summary>Encodes a version for the wire: the timestamp and then the actor (the writer's ID), 8 bytes each.</summary>
 internal static class VersionCodec
 {
     public const int Bytes = 2 * sizeof(ulong);

@@ -7,10 +7,12 @@ namespace Torc.Node.Cluster.Messages;
 /// Nodes are listed from cluster level 5 on. The answer is a <see cref="WatermarkReply"/>. See
 /// docs/internals/tombstones.md.
 /// </summary>
-/// <param name="Operation">Of the replica that attempts it.</param>
-/// <param name="Step">What is asked.</param>
-/// <param name="Stamp">The floor to be.</param>
-/// <param name="LeftOut">Nodes that take no part; null or empty: all do.</param>
+/// <param name="Operation">The ID of the operation on the replica that leads the attempt.</param>
+/// <param name="Step">The step that the recipient should perform.</param>
+/// <param name="Stamp">The timestamp that is proposed as the new watermark.</param>
+/// <param name="LeftOut">
+/// The nodes that are excluded from the agreement. Null or empty if all replicas take part.
+/// </param>
 public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep Step, ulong Stamp, ushort[]? LeftOut = null)
 {
     private const int HeadBytes = 17;
@@ -38,7 +40,9 @@ public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep St
     }
 }
 
-/// <summary>The answer, once what it says is in the log: <c>operation u64 | step u8 | answer u8</c>.</summary>
+/// <summary>
+/// The result of a step, which is sent once it is in the log: <c>operation u64 | step u8 | answer u8</c>.
+/// </summary>
 public readonly record struct WatermarkReply(ulong Operation, WatermarkStep Step, WatermarkAnswer Answer)
 {
     public void Write(PeerBuffer to, ushort partition)
@@ -54,6 +58,7 @@ public readonly record struct WatermarkReply(ulong Operation, WatermarkStep Step
     {
         var reader = new ByteReader(body);
         message = new WatermarkReply(reader.ReadUInt64(), (WatermarkStep)reader.ReadByte(), (WatermarkAnswer)reader.ReadByte());
-        return reader.Complete && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise && message.Answer is >= WatermarkAnswer.Done and <= WatermarkAnswer.Refused;
+        return reader.Complete && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise
+            && message.Answer is >= WatermarkAnswer.Done and <= WatermarkAnswer.Refused;
     }
 }

@@ -9,16 +9,21 @@ public enum WriteStatus : byte
     /// <summary>The merged row holds the delta.</summary>
     Applied = 0,
 
-    /// <summary>A later write already covers it; the reply names that version.</summary>
+    /// <summary>The replica already has a newer write. The reply contains its version.</summary>
     Superseded = 1,
 
     /// <summary>Not applied: disk full, too large, or the replica is not serving this partition.</summary>
     Refused = 2,
 
-    /// <summary>Not applied: this copy promised another change to take nothing so old of the key; the reply names the promise. From cluster level 4 on.</summary>
+    /// <summary>
+    /// Not applied: the replica has promised a read-modify-write to reject older writes of the key. The reply contains
+    /// the promised version. From cluster level 4 on.
+    /// </summary>
     Promised = 3,
 
-    /// <summary>Not applied: this copy does not hold the row that an <see cref="EditMessage"/> builds on.</summary>
+    /// <summary>
+    /// Not applied: the replica lacks the row on which an <see cref="EditMessage"/> is based, and needs the whole row.
+    /// </summary>
     NeedsWhole = 4,
 
     /// <summary>
@@ -41,7 +46,7 @@ public readonly ref struct WriteMessage
     private const int KeyspacePlace = 8;
     private const int StampPlace = 9;
     private const int ActorPlace = 17;
-    private const int KeyPlace = 25; // its length first
+    private const int KeyPlace = 25; // the key starts with its length
     private const int LengthBytes = 4;
 
     public ulong Operation { get; private init; }
@@ -59,7 +64,7 @@ public readonly ref struct WriteMessage
         to.End();
     }
 
-    /// <summary>The body alone: to be sent to several, or within another message.</summary>
+    /// <summary>Writes only the body, for sending to several replicas or embedding in another message.</summary>
     public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)
     {
         int rowPlace = KeyPlace + LengthBytes + key.Length;
@@ -76,7 +81,7 @@ public readonly ref struct WriteMessage
         body.Advance(length);
     }
 
-    /// <summary>Only the key, without a look at the row.</summary>
+    /// <summary>Reads only the keyspace and the key, without decoding the row.</summary>
     public static bool TryReadKey(ReadOnlySpan<byte> body, out byte keyspace, out ReadOnlySpan<byte> key)
     {
         keyspace = 0;
@@ -107,7 +112,7 @@ public readonly ref struct WriteMessage
     }
 }
 
-/// <summary>A replica's answer to a delta: <c>operation u64 | status u8 | complete u8 | winner 16</c>.</summary>
+/// <summary>A replica's reply to a write: <c>operation u64 | status u8 | in sync u8 | winning version 16</c>.</summary>
 public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bool Complete, Version Winner)
 {
     private const int StatusPlace = 8;

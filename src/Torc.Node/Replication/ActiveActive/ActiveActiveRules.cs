@@ -25,7 +25,10 @@ internal static class ActiveActiveRules
     public static ConsistencyLevel EffectiveLevel(ClusterMap map, byte place, ConsistencyLevel level) =>
         level == ConsistencyLevel.Quorum && Apply(map, place) ? ConsistencyLevel.EachQuorum : level;
 
-    /// <summary>Whether a command may keep a local write level. Some reads write too, to update roll-ups.</summary>
+    /// <summary>
+    /// Whether a command may write at a local consistency level. This includes reads, because some of them update time
+    /// series roll-ups.
+    /// </summary>
     public static bool MayWriteLocally(CommandSpec spec) =>
         spec is { IsTransaction: null, OnTransaction: null, Blocking: null, IsScript: false, NeedsGlobalOrder: false }
         && (spec.Has(CommandFlags.ReadOnly) || (spec.IsWrite && !spec.Keys.IsNone));

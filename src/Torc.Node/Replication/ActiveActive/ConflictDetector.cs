@@ -14,8 +14,8 @@ namespace Torc.Node.Replication.ActiveActive;
 internal readonly record struct LostWrites(int Count, ulong LastStamp);
 
 /// <summary>
-/// Maintains the <see cref="Lineage"/> of the rows in active-active databases, and finds the writes that lose to a
-/// concurrent write in another data center.
+/// Maintains the <see cref="Lineage"/> of the rows in active-active databases (which writes of each site, or data
+/// center, a row includes), and finds the writes that lose to a concurrent write in another data center.
 /// </summary>
 /// <remarks>
 /// Only the losing data center reports a write. A local quorum stored it, so a replica there must replace it some day.
@@ -35,7 +35,10 @@ internal sealed class ConflictDetector(Shard shard)
     public bool IsRemote(byte keyspace, in RowView row) =>
         Covers(keyspace) && row.IsWhole && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
-    /// <summary>Whether some replica in the request's quorum takes the row for a remote one.</summary>
+    /// <summary>
+    /// Whether some replica in the request's quorum regards the row as remote, and so may have accepted it despite a
+    /// Paxos promise.
+    /// </summary>
     public bool MayHaveBypassedPromises(Request request, in RowView row) => request.HasLocalOrder
         ? IsRemote(request.Keyspace, row)
         : Covers(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
@@ -72,14 +75,16 @@ internal sealed class ConflictDetector(Shard shard)
         Load(_newer, newer);
         uint site = OwnSite;
         var missing = new LostWrites(_older.CountMissingFrom(_newer, site), _older.LastWriteOf(site));
-        // Every other write has read a quorum here, so it can only have dropped an attempt that was never
-        // acknowledged. Increments are the exception, because promises do not stop them.
+        // Unless another data center has written since, the newer row is based on a quorum read here, so it can only
+        // have dropped an attempt that was never acknowledged. Increments are the exception, because Paxos promises do
+        // not block them.
         return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasTotals ? missing : default;
     }
 
     /// <summary>
-    /// Checks two rows of a local write's quorum read. An incomplete write of all data centers may be built on the
-    /// winner of a conflict, and the local write may replace the loser before its replicas have seen either.
+    /// Checks two rows of a local write's quorum read for lost writes. A partly replicated cluster-wide write may be
+    /// based on the winner of a conflict, and the local write may replace the loser before the loser's replicas have
+    /// seen either of those rows.
     /// </summary>
     public void CompareAnswers(in RecordKey key, in RowView one, in RowView other)
     {
@@ -101,7 +106,10 @@ internal sealed class ConflictDetector(Shard shard)
         return _newer.Writer;
     }
 
-    /// <summary>A counter's totals do not say how many increments they hold, so each counts as one write.</summary>
+    /// <summary>
+    /// Loads a row's lineage. A counter keeps a total per node without the number of increments, so each total counts
+    /// as one write.
+    /// </summary>
     private void Load(Lineage lineage, in RowView row, ulong collectedUpTo = 0)
     {
         lineage.Load(row, collectedUpTo);

@@ -7,7 +7,7 @@ namespace Torc.Node.Replication.ActiveActive;
 /// <summary>A node's latest conflicts, which it sends to another node inside a RESP string.</summary>
 /// <remarks>
 /// <code>
-/// has overflowed u8 | for each key: id u64, place u8, name blob, is truncated u8, writes i64, last timestamp u64
+/// has overflowed u8 | for each key: id u64, keyspace u8, name blob, is truncated u8, writes i64, last timestamp u64
 /// </code>
 /// </remarks>
 internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Conflicts)

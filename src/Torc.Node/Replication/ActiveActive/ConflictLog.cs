@@ -4,7 +4,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.ActiveActive;
 
-/// <summary>A key of which a replica has discarded writes of its own data center.</summary>
+/// <summary>A key on which writes of this data center lost to a concurrent write in another data center.</summary>
 /// <param name="Id">A hash of the whole key and its database.</param>
 /// <param name="Place">The ID under which the database is stored.</param>
 /// <param name="Name">The key, or its beginning.</param>

@@ -32,13 +32,15 @@ internal sealed class ChunkCall : Operation
 
     public bool IsOver { get; private set; }
 
-    /// <summary>The part, if it came.</summary>
+    /// <summary>The chunk that the node returned, or null.</summary>
     public byte[]? Bytes { get; private set; }
 
-    /// <summary>The other nodes that are up and have copies of a key, the nearest first.</summary>
+    /// <summary>Returns the key's other replicas that are up, nearest first.</summary>
     public static ushort[] NodesOf(ChunkOwner owner) =>
     [
-        .. owner.Shard.View.Map!.MembersOf(owner.Key.Partition).ToArray().Where(node => node != owner.Shard.View.Self && owner.Shard.View.IsUp(node)).OrderBy(node => owner.Shard.View.PeerOf(node)!.Distance),
+        .. owner.Shard.View.Map!.MembersOf(owner.Key.Partition).ToArray()
+        .Where(node => node != owner.Shard.View.Self && owner.Shard.View.IsUp(node))
+        .OrderBy(node => owner.Shard.View.PeerOf(node)!.Distance),
     ];
 
     public override void OnForwardReply(ushort from, in ForwardReply reply)

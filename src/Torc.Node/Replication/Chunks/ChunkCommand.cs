@@ -32,10 +32,10 @@ internal static class ChunkCommand
 {
     public const string Name = "torc.part";
 
-    /// <summary>The chunks that one command has in flight at most. See also <see cref="InFlightMaxFor"/>.</summary>
+    /// <summary>The most chunks that one command has in flight. See also <see cref="InFlightMaxFor"/>.</summary>
     public const int InFlightMax = 16;
 
-    /// <summary>The same limit where all round trips are short.</summary>
+    /// <summary>The lower limit that applies when all round trips are short.</summary>
     public const int NearInFlightMax = 4;
 
     private const long NearMicrosMax = 2_000;
@@ -53,13 +53,14 @@ internal static class ChunkCommand
         Kind = CommandKind.Chunk,
         Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
         Keys = KeyPositions.One,
-        Summary = "Stores or answers a part of a long value.",
+        Summary = "Stores or returns a chunk of a large value.",
     };
 
     /// <summary>
-    /// The chunks in flight are hashed and copied in one turn, and other requests queue behind them on the peer links.
-    /// So a command uses many only if it would otherwise wait, for a distant node or for a log sync. Ask once for each
-    /// command, because its own traffic lengthens the round trips.
+    /// Returns how many chunks a command may have in flight. They are hashed and copied without yielding, and other
+    /// requests queue behind them on the peer links, so a command uses many only if it would otherwise wait for a
+    /// distant node or a log sync. Call this once per command, because the command's own traffic lengthens the round
+    /// trips.
     /// </summary>
     public static int InFlightMaxFor(Session session, bool stores)
     {

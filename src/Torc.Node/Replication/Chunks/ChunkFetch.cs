@@ -15,8 +15,8 @@ namespace Torc.Node.Replication.Chunks;
 /// </remarks>
 /// <param name="owner">The row's key.</param>
 /// <param name="parts">The row's chunks.</param>
-/// <param name="trees">The row's trees, if they have to be checked.</param>
-/// <param name="current">The trees of the row that it will replace, if they are complete.</param>
+/// <param name="trees">The page trees of a paged collection, if they have to be checked for missing nodes.</param>
+/// <param name="current">The trees of the row that is being replaced, if they are complete.</param>
 internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? trees, TreeRoots? current)
     : PendingIo(owner.Shard)
 {
@@ -25,19 +25,22 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
     /// <summary>How long rows are refused after a chunk could not be fetched.</summary>
     private const int RefusalMs = 200;
 
-    /// <summary>A replica that refuses further writes of the key catches up with another, shorter fetch.</summary>
+    /// <summary>
+    /// The limit on the writes that wait for this fetch. Further writes are refused, and the replica later catches up
+    /// with another, shorter fetch.
+    /// </summary>
     private const int WaitingBytesMax = 16 << 20;
 
     private long _waitingBytes;
     private bool _hasAll;
 
-    /// <summary>Whatever waits for the row need not look again yet.</summary>
+    /// <summary>Whether chunks are still missing, so that work waiting for the row need not retry yet.</summary>
     public bool IsTransferring => !IsOver && !_hasAll;
 
     /// <summary>The key is in an active-active database, and this fetch has had to ask another data center.</summary>
     public bool IsRemote { get; private set; }
 
-    /// <summary>It runs beside a remote fetch, and asks only this data center.</summary>
+    /// <summary>Whether this fetch runs alongside a remote fetch, and asks only replicas in this data center.</summary>
     public bool IsLocalOnly { get; init; }
 
     private bool IsActiveActive => ActiveActiveRules.Apply(Shard.View.Map!, owner.Key.Keyspace);
@@ -97,7 +100,8 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
         Array.ForEach([.. parts.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
         owner.OnArrived();
-        yield return PendingIoWait.Later; // it ends when what waited for it goes on, so that no later message comes in between
+        // End only when the waiting writes resume, so that no later message overtakes them.
+        yield return PendingIoWait.Later;
     }
 
     private bool IsInOtherSite(ushort peer) => IsActiveActive && Shard.IsRemote(Shard.View.Map!, peer);

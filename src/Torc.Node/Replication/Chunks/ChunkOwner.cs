@@ -16,7 +16,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
 {
     public const int NameAt = ChunkId.Bytes + 1;
 
-    /// <summary>In the place of a time: the key's row had the part when it was last looked at.</summary>
+    /// <summary>A special retention time for a chunk that the key's row referred to at the last check.</summary>
     public const long InUse = long.MaxValue;
 
     private readonly List<PendingIo> _tasks = [];
@@ -43,14 +43,15 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public RecordKey Key => new(keyspace, partition, name);
 
     /// <summary>
-    /// Those that are known to be here, each with the time until which it stays unless the row has it.
+    /// The chunks that are known to be stored here, each with the time until which it is retained if the row does not
+    /// refer to it.
     /// </summary>
     public Dictionary<ChunkId, long> Chunks { get; } = [];
 
-    /// <summary>When <see cref="ChunkSweep"/> looks at it next.</summary>
+    /// <summary>When <see cref="ChunkSweep"/> next checks this key.</summary>
     public long DueMicros { get; set; }
 
-    /// <summary>Until then somebody reads parts that the row does not have any more.</summary>
+    /// <summary>Until this time, a reader may still need chunks that the row no longer refers to.</summary>
     public long ReadUntilMicros { get; set; }
 
     /// <summary>The result of the last <see cref="ChunkFetch"/> that failed.</summary>
@@ -59,19 +60,21 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <summary>A request whose deadline is before this time may have waited for the row's disk I/O.</summary>
     public long ExplainsDelaysUntilMicros { get; private set; }
 
-    /// <summary>The row's parts cannot be read, here or elsewhere.</summary>
+    /// <summary>Whether the row's chunks are unreadable, both here and on the other replicas.</summary>
     public bool IsDamaged { get; private set; }
 
-    /// <summary>When it last told which parts the row has.</summary>
+    /// <summary>When the sweep last marked the chunks that the row refers to.</summary>
     public long MarkedMicros { get; set; }
 
-    /// <summary>Of the row when <see cref="ChunkSweep"/> looked last.</summary>
+    /// <summary>The row's version at the last <see cref="ChunkSweep"/>.</summary>
     public Version SeenVersion { get; set; }
 
-    /// <summary>Parts are gathered that no row has yet.</summary>
+    /// <summary>Whether a task is storing chunks that no row refers to yet.</summary>
     public bool IsGathering => Runs<RowCheckpoint>() || Runs<ChunkFetch>();
 
-    /// <summary>The key's row, if the store keeps it as a large one. Asking keeps it in memory for a moment.</summary>
+    /// <summary>
+    /// The key's row if it is stored as a large row, or null. Reading this property briefly pins the row in memory.
+    /// </summary>
     public LargeRow? Row
     {
         get
@@ -117,7 +120,10 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
 
     public void Start(PendingIo errand) => _tasks.Add(errand.Start());
 
-    /// <summary>The same for who is looking at no record.</summary>
+    /// <summary>
+    /// Like <see cref="Start"/>, but runs the task at once. The caller must not hold a record view, because the task
+    /// may change the store.
+    /// </summary>
     public void RunNow(PendingIo errand)
     {
         _tasks.RemoveAll(static errand => errand.IsOver);
@@ -125,10 +131,12 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         errand.Resume(null);
     }
 
-    /// <summary>Writes what the store keeps of <see cref="Row"/> to the log again.</summary>
-    public bool TryRewrite() => shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found && shard.Store.Rewrite(record.Place) == PutOutcome.Done;
+    /// <summary>Appends the record of <see cref="Row"/> to the log again.</summary>
+    public bool TryRewrite() =>
+        shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found
+        && shard.Store.Rewrite(record.Place) == PutOutcome.Done;
 
-    /// <summary>Has the store count the memory of <see cref="Row"/> again.</summary>
+    /// <summary>Updates the store's memory accounting for <see cref="Row"/>.</summary>
     public void Recount()
     {
         shard.Store.Find(Key, null, out RecordView record, out _);
@@ -153,14 +161,14 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         _trees?.Missing = null;
     }
 
-    /// <summary>A part is here, and stays until a row may have come that has it.</summary>
+    /// <summary>Registers a stored chunk, and retains it long enough for a row that refers to it to arrive.</summary>
     public void Retain(ChunkId part)
     {
         Chunks[part] = shard.Deadline(ChunkSweep.UnusedMs(shard));
         DueMicros = 0;
     }
 
-    /// <summary>The row has these parts, or is about to.</summary>
+    /// <summary>Marks the chunks of a current or incoming manifest as in use.</summary>
     public void Use(ChunkManifest parts)
     {
         foreach (ChunkId part in parts.All.Where(Chunks.ContainsKey))
@@ -195,7 +203,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         return true;
     }
 
-    /// <summary>Returns false if the task must wait and ask again.</summary>
+    /// <summary>Deletes a chunk. Returns false if the task must wait and retry.</summary>
     public bool TryForget(PendingIo errand, ChunkId part, out PendingIoWait wait)
     {
         RecordKey key = KeyOf(part);
@@ -206,8 +214,9 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         return isGone;
     }
 
-    /// <summary>Of the record that has a part of a key's value.</summary>
-    public static RecordKey KeyOf(ChunkId part, scoped in RecordKey key) => new(KeyspaceSettings.PartsId, key.Partition, (byte[])[.. part.ToArray(), key.Keyspace, .. key.Key]);
+    /// <summary>Returns the key of the record that stores a chunk of the given key's value.</summary>
+    public static RecordKey KeyOf(ChunkId part, scoped in RecordKey key) =>
+        new(KeyspaceSettings.PartsId, key.Partition, (byte[])[.. part.ToArray(), key.Keyspace, .. key.Key]);
 
     private RecordKey KeyOf(ChunkId part) => KeyOf(part, Key);
 }

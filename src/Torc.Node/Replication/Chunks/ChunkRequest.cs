@@ -75,7 +75,9 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         return isKnown;
     }
 
-    /// <summary>A copy that does not get the part now fetches it when the row comes.</summary>
+    /// <summary>
+    /// Stores the chunk, and forwards it if requested. A replica that misses it now fetches it when the row arrives.
+    /// </summary>
     private IEnumerable<PendingIoWait> Put()
     {
         while (!_store.TryPut(this, _part, ChunkCommand.BytesOf(request), out PendingIoWait wait))
@@ -88,14 +90,17 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return wait;
         }
         if (_store.HoldsNodes)
-            Shard.Paging.Scrub.Request(owner.Key.Partition); // no manifest may ever refer to the node
+            Shard.Paging.Scrub.Request(owner.Key.Partition); // the node is garbage if no manifest follows
         ChunkCall[] calls = CallOthers(ChunkFlags.None);
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
         Shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
-    /// <summary>Waits a short time for the replicas' stagings, and answers whether any is still running.</summary>
+    /// <summary>
+    /// Starts fetching a paged value's trees on the replicas (<see cref="TreeStaging"/>), waits briefly, and replies
+    /// whether any replica is still fetching.
+    /// </summary>
     private IEnumerable<PendingIoWait> Stage()
     {
         TreeRoots? roots = TreeRoots.Read(ChunkCommand.BytesOf(request));

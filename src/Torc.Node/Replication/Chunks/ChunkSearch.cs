@@ -17,10 +17,10 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     /// <summary>A fetched chunk could not be stored, because the disk or the memory is full.</summary>
     public bool HasFailedToKeep { get; private set; }
 
-    /// <param name="keeps">Chunks from other replicas are stored here, as long as there is room.</param>
+    /// <param name="keeps">Whether to store fetched chunks locally, as long as there is room.</param>
     public IEnumerable<PendingIoWait> Run(bool keeps) => ReadLocally().Concat(AskOthers(keeps));
 
-    /// <summary>The second half of <see cref="Run"/>.</summary>
+    /// <summary>Asks the other replicas for the chunks that have not been found yet.</summary>
     public IEnumerable<PendingIoWait> AskOthers(bool keeps)
     {
         foreach (ushort node in Found.Contains(null) ? task.SourcesFor(store.Owner) : [])

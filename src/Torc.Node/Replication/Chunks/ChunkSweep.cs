@@ -21,19 +21,24 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
     private ushort _partition;
 
     /// <summary>
-    /// For so long a part stays that the row had: another copy, or a client, may be about to ask for it.
+    /// How long a chunk is retained after the row stops referring to it, because another replica or a client may be
+    /// about to ask for it.
     /// </summary>
     public static int FormerMs(Shard shard) => 2 * shard.Options.OperationTimeoutMs;
 
     /// <summary>
-    /// For so long one stays that no row has had yet. So much longer one stays at most while somebody reads.
+    /// How long a chunk is retained if no row has referred to it yet. It is also the most that a reader can extend a
+    /// chunk's retention.
     /// </summary>
     public static int UnusedMs(Shard shard) => 30 * shard.Options.OperationTimeoutMs;
 
     public void Visit(in RecordView record) =>
-        Shard.Chunks.OwnerOf(new RecordKey(record.Key[ChunkId.Bytes], _partition, record.Key[ChunkOwner.NameAt..])).Chunks.TryAdd(ChunkId.Read(record.Key), ChunkOwner.InUse);
+        Shard.Chunks.OwnerOf(new RecordKey(record.Key[ChunkId.Bytes], _partition, record.Key[ChunkOwner.NameAt..]))
+            .Chunks.TryAdd(ChunkId.Read(record.Key), ChunkOwner.InUse);
 
-    protected override IEnumerable<PendingIoWait> Run() => surveys ? Survey() : Shard.Chunks.Owners.Where(owner => owner.DueMicros <= Shard.Now.MonotonicMicros).ToArray().SelectMany(Sweep);
+    protected override IEnumerable<PendingIoWait> Run() => surveys
+        ? Survey()
+        : Shard.Chunks.Owners.Where(owner => owner.DueMicros <= Shard.Now.MonotonicMicros).ToArray().SelectMany(Sweep);
 
     private IEnumerable<PendingIoWait> Survey()
     {
@@ -66,14 +71,18 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
     }
 
     /// <summary>
-    /// Whatever makes a row have a part gives that a new time (<see cref="ChunkOwner.Retain"/>,
-    /// <see cref="ChunkOwner.Use"/>). So what has a time from before the last mark is not the row's now.
+    /// Whether a chunk may be deleted. Every new reference to a chunk renews its retention time
+    /// (<see cref="ChunkOwner.Retain"/>, <see cref="ChunkOwner.Use"/>), so a chunk whose time precedes the last mark
+    /// phase is unreferenced.
     /// </summary>
     private bool IsOld(ChunkOwner owner, ChunkId part) =>
-        owner.Chunks.TryGetValue(part, out long until) && until < Shard.Deadline(Shard.Now.MonotonicMicros < owner.ReadUntilMicros ? -UnusedMs(Shard) : 0) && until < owner.MarkedMicros;
+        owner.Chunks.TryGetValue(part, out long until)
+        && until < Shard.Deadline(Shard.Now.MonotonicMicros < owner.ReadUntilMicros ? -UnusedMs(Shard) : 0)
+        && until < owner.MarkedMicros;
 
     /// <summary>
-    /// False: the row has to be read from disk first, or it cannot be told now which parts are needed.
+    /// Marks the chunks that the row refers to. Returns false if the row must first be read from disk, or if the needed
+    /// chunks cannot be determined now.
     /// </summary>
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
@@ -81,14 +90,16 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsGathering || Shard.Batches.BlocksPromise(Promises.GateOf(owner.Key), RequestId.None))
             return false;
         if (Shard.Locks.HolderOf(Promises.GateOf(owner.Key)) is not null)
-            return false; // a transaction is about to write a row with these parts
+            return false; // a transaction may be about to write a row with these chunks
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<ChunkId> used = [.. row?.Journal?.All ?? []];
-        bool isShort = Shard.Chunks.Shortage is not null; // perhaps of a value that was refused half-way
+        // A partly uploaded value that was refused may be using up the space.
+        bool isShort = Shard.Chunks.Shortage is not null;
         int formerMs = row is null && !view.IsChunked && Shard.Chunks.AreFreedEagerly ? -1 : FormerMs(Shard);
         foreach ((ChunkId part, long until) in owner.Chunks)
-            owner.Chunks[part] = used.Contains(part) ? ChunkOwner.InUse : until == ChunkOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(formerMs)) : until;
+            owner.Chunks[part] = used.Contains(part) ? ChunkOwner.InUse
+                : until == ChunkOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(formerMs)) : until;
         bool isWhole = used.All(owner.Chunks.ContainsKey), rests = view.MaxVersion == owner.SeenVersion;
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)

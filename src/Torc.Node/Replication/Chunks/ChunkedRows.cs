@@ -10,7 +10,8 @@ using Torc.Node.Replication.Paging;
 //     the write waits in LocalRows as it would for log space.
 //   - A command sees the value only when it is loaded (RowLoad). Until then the command waits too.
 //
-// Chunks are immutable. ChunkSweep deletes those that no row refers to.
+// Chunks are immutable. ChunkSweep deletes those that no row refers to. A manifest lists the chunks of a checkpoint (a
+// snapshot of the value), followed by a journal of the edits since then.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
@@ -31,16 +32,18 @@ internal sealed class ChunkedRows(Shard shard)
     public const string LoadingError =
         "LOADING the value of this key is being loaded from disk or from another node; try again in a moment";
 
-    /// <summary>For a row that is not paged. Its offsets have 31 bits, and buffers grow by doubling.</summary>
+    /// <summary>
+    /// The size limit of a row that is not paged, because its offsets have 31 bits and buffers grow by doubling.
+    /// </summary>
     private const int RowBytesMax = 1 << 30;
 
     /// <summary>
-    /// The ids of a checkpoint take no more of a record than one part in so many. A journal may have twice as many, and
-    /// its tail needs the rest.
+    /// The chunk IDs of a checkpoint take at most 1/N of a record. The journal may have twice as many IDs, and its
+    /// inline tail needs the remaining space.
     /// </summary>
     private const int IdsOneIn = 16;
 
-    /// <summary>Of a record, at most.</summary>
+    /// <summary>The maximum size of a record header.</summary>
     private const int HeaderBytes = 40;
 
     private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.NameAt;
@@ -54,23 +57,29 @@ internal sealed class ChunkedRows(Shard shard)
     public Chunker Splitter => new(ChunkBytes);
 
     /// <summary>
-    /// A large row of so many bytes is stored in parts, until it has half as many. Without files parts take the memory
-    /// a second time, so they come as late as can be.
+    /// The size from which a large row is chunked. It stays chunked until it shrinks to half this size. Without a disk,
+    /// chunks double a row's memory, so rows are chunked as late as possible.
     /// </summary>
     public int BytesMin => Math.Min(shard.IsPersistent ? shard.Options.ChunkedRowBytesMin : int.MaxValue, shard.RecordBytesMax / 2);
 
-    /// <summary>Why the log takes no more; null: it does, sooner or later.</summary>
+    /// <summary>
+    /// The reason why the log is out of space, or null if it will accept writes, possibly after a wait.
+    /// </summary>
     public ApplyOutcome? Shortage => shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
 
     private int ChunkBytes => Math.Min(shard.Options.ChunkBytes, shard.RecordBytesMax / IdsOneIn);
 
-    /// <summary>Of a row, in parts if it can be. Read from anywhere.</summary>
+    /// <summary>Returns the size limit of the key's row, allowing for chunking where possible. Thread-safe.</summary>
     public int BytesMaxOf(ReadOnlySpan<byte> key) =>
-        MayChunk(key) ? (int)Math.Clamp((long)shard.RecordBytesMax / IdsOneIn / ChunkId.Bytes * ChunkBytes, shard.RecordBytesMax, RowBytesMax) : shard.RecordBytesMax;
+        MayChunk(key)
+            ? (int)Math.Clamp(
+                (long)shard.RecordBytesMax / IdsOneIn / ChunkId.Bytes * ChunkBytes,
+                shard.RecordBytesMax, RowBytesMax)
+            : shard.RecordBytesMax;
 
     /// <summary>
-    /// Whether the log takes an edit, sooner or later. What it makes has to fit a record, or it has to leave room in
-    /// one for a stub.
+    /// Whether an edit is within the size limits. Either the resulting row must fit in a record, or the edit must leave
+    /// room in a record for the manifest.
     /// </summary>
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
         (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
@@ -82,7 +91,10 @@ internal sealed class ChunkedRows(Shard shard)
         addedBytes + key.Length + HeadBytes <= shard.RecordBytesMax / 2
         && rowBytes + key.Length + HeadBytes <= BytesMaxOf(key);
 
-    /// <summary>Whether the log takes an edit now. Stalled: a checkpoint has to shorten its record first.</summary>
+    /// <summary>
+    /// Checks whether an edit can be logged now. Returns Stalled if it must wait for memory, or for a checkpoint to
+    /// shorten the row's record.
+    /// </summary>
     public ApplyOutcome Admit(in RecordKey key, LargeEdit edit)
     {
         if (!MayGrow(key.Key, edit))
@@ -96,16 +108,19 @@ internal sealed class ChunkedRows(Shard shard)
         return fits ? ApplyOutcome.Applied : MakeRoom(key, edit.Row);
     }
 
-    /// <summary>A paged row needs no such check, because it leaves its changes in the journal instead.</summary>
+    /// <summary>
+    /// Whether an edit would grow a row while memory is full. A paged row never waits, because it can leave its edits
+    /// in the journal.
+    /// </summary>
     public bool MustWaitForMemory(LargeEdit edit) =>
         shard.Paging.Memory.IsFull && edit.Row is { IsPaged: false, IsLoaded: true } && edit.Length > edit.Row.Length;
 
-    /// <summary>The request has to look into a row that is not loaded.</summary>
+    /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
     public bool Lacks(Request request, in RowView row) =>
         !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write }
         && !request.Spec.Has(CommandTraits.MetadataOnly) && !LongGet.Takes(shard, request, row);
 
-    /// <summary>Requests for the key wait for its parts.</summary>
+    /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>
     public bool IsComing(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.Runs<RowLoad>() || owner.Runs<ChunkFetch>());
 
     /// <summary>Whether a request with this deadline may have spent its time waiting for the key's chunks.</summary>
@@ -115,7 +130,7 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>Whether the key has a fetch for which the sender's messages wait.</summary>
     public bool IsFetching(in RecordKey key, ushort sender) => Find(key)?.FetchThatDelays(sender) is not null;
 
-    /// <summary>That fetch, unless it already has every chunk.</summary>
+    /// <summary>Returns the fetch for which the sender's messages wait, unless it already has every chunk.</summary>
     public ChunkFetch? TransferOf(in RecordKey key, ushort sender) =>
         Find(key)?.FetchThatDelays(sender) is { IsTransferring: true } fetch ? fetch : null;
 
@@ -183,21 +198,21 @@ internal sealed class ChunkedRows(Shard shard)
 
     public bool MayPage(in RecordKey key, in RowView row) => shard.Paging.MayPage(key, row);
 
-    /// <summary>A row of at least the store's size for large rows has been written as one record.</summary>
+    /// <summary>Called when a row that exceeds the large-row threshold has been written as a single record.</summary>
     public void OnWrittenWhole(in RecordKey key, in RowView row)
     {
         if (MayPage(key, row))
             shard.Paging.Records.OnWritten(key, row.MaxVersion, row.Length);
     }
 
-    /// <summary>Such a record has been read from disk.</summary>
+    /// <summary>Called when a large row has been read from disk as a single record.</summary>
     public void OnReadWhole(in RecordKey key, in RowView row, ColdRead read)
     {
         if (MayPage(key, row))
             shard.Paging.Records.OnRead(key, row.MaxVersion, row.Length, read);
     }
 
-    /// <summary>Starts the work that a change of a large row has made due.</summary>
+    /// <summary>Starts any sealing, paging, checkpoint or load that a large row needs after a change.</summary>
     public void Maintain(in RecordKey key, LargeRow row)
     {
         if (row is { Journal: null, IsOrderedByName: false } && (row.Length < BytesMin || !MayChunk(key)))
@@ -213,7 +228,10 @@ internal sealed class ChunkedRows(Shard shard)
             Load(key); // this replica may have to coordinate it at any time
     }
 
-    /// <summary>What becomes of an edit that would make its row, or the stub, too long for a record.</summary>
+    /// <summary>
+    /// Handles an edit that would make the row or its manifest too long for a record: starts shortening the record, and
+    /// returns the edit's outcome.
+    /// </summary>
     public ApplyOutcome MakeRoom(in RecordKey key, LargeRow row)
     {
         if (!OwnerOf(key).Runs<JournalSeal>())
@@ -221,7 +239,7 @@ internal sealed class ChunkedRows(Shard shard)
         return Shortage ?? ApplyOutcome.Stalled;
     }
 
-    /// <summary>Returns the checkpoint if it has started one.</summary>
+    /// <summary>Starts a checkpoint and returns it, or returns null if none can start now.</summary>
     public PendingIo? Checkpoint(ChunkOwner owner, LargeRow row)
     {
         if (!row.IsLoaded)
@@ -236,7 +254,7 @@ internal sealed class ChunkedRows(Shard shard)
         return checkpoint;
     }
 
-    /// <summary>The key has another record, or none.</summary>
+    /// <summary>Called when the key's record has been replaced or deleted.</summary>
     public void OnReplaced(in RecordKey key, LargeValue? before)
     {
         if (before?.Parts?.Trees is { } trees)
@@ -244,7 +262,7 @@ internal sealed class ChunkedRows(Shard shard)
         if (_owners.Count == 0 || Find(key) is not { } owner)
             return;
         if (owner.IsDamaged)
-            shard.Paging.Scrub.Request(key.Partition); // the old row was not visible
+            shard.Paging.Scrub.Request(key.Partition); // the damaged row's trees are unknown
         owner.DueMicros = 0;
         owner.ClearDamage();
         if (AreFreedEagerly)
@@ -252,11 +270,12 @@ internal sealed class ChunkedRows(Shard shard)
     }
 
     /// <summary>
-    /// Parts of a value that is gone go at once: as long as they take memory, other keys are evicted for them.
+    /// Whether the chunks of a deleted value are freed without a grace period. A memory-only cache would otherwise
+    /// evict other keys to keep them.
     /// </summary>
     public bool AreFreedEagerly => !shard.IsPersistent && shard.Store.Cache.Evicts;
 
-    /// <summary>Rows of a partition are flushed, or dropped.</summary>
+    /// <summary>Called when a partition's rows have been flushed or dropped.</summary>
     public void OnEmptied(ushort partition)
     {
         shard.Paging.Scrub.Request(partition);
@@ -283,7 +302,7 @@ internal sealed class ChunkedRows(Shard shard)
         return _owners[key.Hash][^1];
     }
 
-    /// <summary>It has no parts, and nothing is under way for it.</summary>
+    /// <summary>Stops tracking a key that has no chunks and no running tasks.</summary>
     public void Forget(ChunkOwner owner)
     {
         if (_owners[owner.Key.Hash].Remove(owner) && _owners[owner.Key.Hash].Count == 0)
@@ -307,9 +326,13 @@ internal sealed class ChunkedRows(Shard shard)
         return null;
     }
 
-    /// <summary>An outbox stays one record, because it is short-lived and transactions need all of it.</summary>
+    /// <summary>
+    /// Whether the key's row may be chunked. A change feed's outbox (its undelivered entries for a key) stays one
+    /// record, because it is short-lived and transactions need all of it.
+    /// </summary>
     public bool MayChunk(in RecordKey key) => key.Keyspace != KeyspaceSettings.OutboxId && MayChunk(key.Key);
 
     public bool MayChunk(ReadOnlySpan<byte> key) =>
-        shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);
+        shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue
+            && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);
 }

@@ -3,9 +3,14 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Node.Replication.Chunks;
 
-/// <summary>The incoming rows of a key that are refused, without a new attempt, after a fetch has failed.</summary>
+/// <summary>
+/// After a chunk fetch has failed, selects the incoming rows of the key that are refused without another attempt.
+/// </summary>
 /// <param name="UntilMicros">The end of the refusal.</param>
-/// <param name="CoversAll">False in an active-active database, where a remote row must not fail a local write.</param>
+/// <param name="CoversAll">
+/// Whether every chunked row of the key is refused. False in an active-active database, where a missing remote chunk
+/// must not make local writes fail.
+/// </param>
 /// <param name="Chunk">The chunk that no replica had, if any.</param>
 /// <param name="Trees">The trees that could not be completed, if any.</param>
 internal sealed record FetchRefusal(long UntilMicros, bool CoversAll, ChunkId? Chunk, TreeRoots? Trees)

@@ -26,7 +26,7 @@ internal sealed class FetchedString(LargeRow row)
 
     public int Length => row.TextLength;
 
-    /// <summary>Takes the next chunk.</summary>
+    /// <summary>Appends the next chunk.</summary>
     public void Take(ReadOnlySpan<byte> chunk)
     {
         if (_loader is not null)

@@ -12,7 +12,8 @@ internal interface IChunkStore
     bool HoldsNodes { get; }
 
     /// <summary>
-    /// The bytes are empty if the chunk is missing or unreadable, and valid until the store is next called.
+    /// Reads a chunk. The bytes are empty if it is missing or unreadable, and are valid until the next call to the
+    /// store.
     /// </summary>
     bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait);
 

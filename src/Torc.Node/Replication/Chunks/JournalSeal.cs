@@ -7,8 +7,8 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     /// <summary>
-    /// A start takes all edits since the last stub in the log into the tail. So the stub is written again when the
-    /// journal has grown by this part of a record.
+    /// The manifest is logged again whenever the journal has grown by 1/N of the maximum record size, because a restart
+    /// loads all edits since the last logged manifest into the tail.
     /// </summary>
     private const int RewrittenOneIn = 8;
 
@@ -24,7 +24,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
             if (parts.Tail.Length < cutter.BytesMax)
             {
                 if (isRewriteDue && row.Parts is not null)
-                    owner.TryRewrite(); // if not now, then when the log has gone on
+                    owner.TryRewrite(); // if this fails, a later rewrite catches up
                 yield break;
             }
             bool isSealed = TrySeal(parts, cutter.First(parts.Tail), out PendingIoWait wait);

@@ -13,9 +13,9 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// GET for a string that is longer than a log record. The coordinator returns only the chunk manifest. The client's
-/// node then fetches the chunks, which later writes cannot change, and sends the string in slices, one for each
-/// turn. This keeps every turn and every peer message short. It sends nothing before it has all chunks, because it
-/// could not report an error in the middle of the reply.
+/// node then fetches the chunks, which later writes cannot change, and sends the string in slices, yielding to other
+/// work after each. This keeps the event loop responsive and every peer message short. Nothing is sent until all chunks
+/// have arrived, because an error could not be reported in the middle of the reply.
 /// </summary>
 internal sealed class LongGet : CommandPlan
 {
@@ -29,7 +29,7 @@ internal sealed class LongGet : CommandPlan
 
     private readonly FetchedString _text;
     private readonly Queue<ChunkId> _chunks;
-    private readonly Dictionary<int, ByteWriter> _received = []; // out of order
+    private readonly Dictionary<int, ByteWriter> _received = []; // chunks that arrived out of order
     private readonly Queue<int> _asked = [];
     private int _sent, _inFlightMax;
     private long _nextSliceMicros;
@@ -42,7 +42,7 @@ internal sealed class LongGet : CommandPlan
         _chunks = new Queue<ChunkId>(large.Parts!.All);
     }
 
-    /// <summary>For who asks for such a string as one of several steps.</summary>
+    /// <summary>The error for a multi-step command that reads such a string in one of its steps.</summary>
     public static ReadOnlySpan<byte> Refusal =>
         "-ERR the value is too long for this command; read it with GET or GETRANGE\r\n"u8;
 
@@ -98,7 +98,8 @@ internal sealed class LongGet : CommandPlan
     }
 
     /// <summary>
-    /// It begins when the replies in front of it have left: a connection has one such string in memory.
+    /// Fetches or sends the next piece. The work starts only when all earlier replies have been sent, so that a
+    /// connection has at most one long string in memory.
     /// </summary>
     private void Advance(PlanContext context)
     {

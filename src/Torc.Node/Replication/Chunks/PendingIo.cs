@@ -4,26 +4,26 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// What a <see cref="PendingIo"/> waits for: a disk read, work outside of the turn, other nodes, or by default the next
-/// progress of the log or the next tick.
+/// The event that a <see cref="PendingIo"/> waits for: a disk read, background work, replies from peers, or by default
+/// the next progress of the log or the next tick.
 /// </summary>
 internal readonly record struct PendingIoWait(ColdRead? Cold, bool IsForPeers = false)
 {
     public static PendingIoWait Later => default;
 
-    /// <summary>Whoever gets their answers resumes the errand.</summary>
+    /// <summary>Waits for peers. The operation that receives a peer's reply resumes the task.</summary>
     public static PendingIoWait ForPeers => new(null, IsForPeers: true);
 
-    /// <summary>Others have their turn first.</summary>
+    /// <summary>Lets the shard's other work run first.</summary>
     public static PendingIoWait ForOthers => Aside(static () => { });
 
-    /// <summary>See <see cref="ColdRead.Aside"/>.</summary>
+    /// <summary>Waits for work that runs outside the shard's lock. See <see cref="ColdRead.Aside"/>.</summary>
     public static PendingIoWait Aside(Action work, bool buildsValue = false) => new(ColdRead.Aside(work, buildsValue));
 }
 
 /// <summary>
-/// Shard work that spans many turns, written as one iterator that yields whenever it has to wait, because a shard
-/// cannot block or await. Any state may have changed when the iterator resumes.
+/// A long-running task of a shard, written as an iterator that yields whenever it has to wait, because a shard cannot
+/// block or await. Any state may have changed when the iterator resumes.
 /// </summary>
 internal abstract class PendingIo(Shard shard) : IResumable
 {
@@ -33,13 +33,16 @@ internal abstract class PendingIo(Shard shard) : IResumable
 
     public bool IsOver { get; private set; }
 
-    /// <summary>The read that it waited for last.</summary>
+    /// <summary>The completed disk read with which the task was last resumed.</summary>
     public ColdRead? Finished { get; private set; }
 
-    /// <summary>The read that it is waiting for now, which others may wait for too.</summary>
+    /// <summary>The disk read that the task is waiting for, which other work may wait for too.</summary>
     public ColdRead? Awaited => IsOver ? null : _steps?.Current.Cold;
 
-    /// <summary>It begins in a later turn: who starts it may be looking at a record.</summary>
+    /// <summary>
+    /// Schedules the task. It does not run at once, because the caller may hold a record view that the task would
+    /// invalidate.
+    /// </summary>
     public PendingIo Start()
     {
         shard.Park(this, PendingIoWait.ForOthers.Cold);
@@ -55,7 +58,9 @@ internal abstract class PendingIo(Shard shard) : IResumable
             shard.Park(this, _steps.Current.Cold);
     }
 
-    /// <summary>Visits the records of a partition in steps. By default, others get a turn after each step.</summary>
+    /// <summary>
+    /// Visits the records of a partition in steps. By default, it yields to other work after each step.
+    /// </summary>
     public IEnumerable<PendingIoWait> Scan(
         byte keyspace, ushort partition, int recordsPerStep, IScanVisitor visitor,
         Func<IEnumerable<PendingIoWait>>? afterStep = null)

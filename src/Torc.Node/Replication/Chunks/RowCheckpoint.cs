@@ -10,21 +10,27 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     /// <summary>
-    /// So many times as long as its checkpoint a journal gets. More would spare the log, and make loading slower.
+    /// The maximum ratio of journal size to checkpoint size. A higher ratio would write less to the log, but make
+    /// loading slower.
     /// </summary>
     private const int JournalTimesMax = 2;
 
-    /// <summary>While nobody changes the row, a journal is ended that has this part of its bytes.</summary>
+    /// <summary>An idle row gets a checkpoint when its journal exceeds 1/N of the row's size.</summary>
     private const int RestingOneIn = 8;
 
+    /// <summary>A row gets a checkpoint when it has shrunk below 1/N of its last checkpoint.</summary>
     private const int ShrunkOneIn = 4;
 
-    /// <param name="row">That is to be in parts, or is.</param>
+    /// <param name="row">A row that is chunked, or is about to be.</param>
     /// <param name="bytesMin">See <see cref="ChunkedRows.BytesMin"/>.</param>
     public static bool IsDue(LargeRow row, int bytesMin) =>
-        row.Parts is not { } parts || row.Length < Math.Max(bytesMin / 2, parts.CheckpointBytes / ShrunkOneIn) || parts.JournalBytes > (JournalTimesMax * parts.CheckpointBytes) + bytesMin;
+        row.Parts is not { } parts
+        || row.Length < Math.Max(bytesMin / 2, parts.CheckpointBytes / ShrunkOneIn)
+        || parts.JournalBytes > (JournalTimesMax * parts.CheckpointBytes) + bytesMin;
 
-    public static bool IsDueAtRest(LargeRow row) => row is { IsLoaded: true, Parts: { } parts } && parts.JournalBytes - parts.Skipped > row.Length / RestingOneIn;
+    public static bool IsDueAtRest(LargeRow row) =>
+        row is { IsLoaded: true, Parts: { } parts }
+        && parts.JournalBytes - parts.Skipped > row.Length / RestingOneIn;
 
     protected override IEnumerable<PendingIoWait> Run()
     {
@@ -55,6 +61,9 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         owner.Use(row.Journal);
     }
 
-    /// <summary>When the log is full it ends: nothing of the key is swept while it runs.</summary>
+    /// <summary>
+    /// False if the row was replaced or the log is full. Waiting for space would not help, because the key's unused
+    /// chunks are not collected during a checkpoint.
+    /// </summary>
     private bool MayGoOn => Shard.Chunks.Shortage is null && owner.Row == row;
 }

@@ -6,8 +6,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Loads a chunked row into memory, doing the expensive work outside of the shard's turns, or has a paged row replay
-/// its journal (<see cref="TreeLoad"/>). Edits that arrive in the meantime are picked up from the journal. An
+/// Loads a chunked row into memory, doing the expensive work outside the shard's lock. For a paged row, it replays the
+/// journal instead (<see cref="TreeLoad"/>). Edits that arrive during the load are picked up from the journal. An
 /// unreadable chunk is fetched from another replica (<see cref="ChunkSearch"/>).
 /// </summary>
 internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
@@ -19,9 +19,9 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
         while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
         if (owner.Row is { IsLoaded: false } absent)
-            Shard.Chunks.Maintain(owner.Key, absent); // a long tail becomes chunks first
+            Shard.Chunks.Maintain(owner.Key, absent); // first move a long journal tail into chunks
         while (owner.Row is { IsLoaded: false, IsPaged: false } && owner.IsCheckpointing)
-            yield return PendingIoWait.Later; // it is about to replace the manifest
+            yield return PendingIoWait.Later; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
         row.Unsorted = null;

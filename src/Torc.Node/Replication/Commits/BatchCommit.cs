@@ -6,8 +6,8 @@
 //
 // A read-only batch has only the first step, without locks. With several keys that step runs twice: the first round
 // shows that each row was current, and the second that none had changed by the time the first one ended. With three
-// distant sites, it first tries to lock its keys and commit instead, which crosses between the sites only once. Its
-// coordinator may abort it without the commit record, because either outcome only releases the locks.
+// distant sites (data centers), it first tries to lock its keys and commit instead, which crosses between the sites
+// only once. Its coordinator may abort it without the commit record, because either outcome only releases the locks.
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -18,6 +18,7 @@ namespace Torc.Node.Replication.Commits;
 
 internal sealed class BatchCommit
 {
+    /// <summary>The patience is how long replicas let a batch block other work before they recover it.</summary>
     private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 8;
 
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
@@ -30,8 +31,8 @@ internal sealed class BatchCommit
     private const int AttemptsWithoutStalledMax = 10;
 
     /// <summary>
-    /// This shard applies a part of this size in a later turn. Otherwise the other replicas, and the node that is next
-    /// on a hot key, would hear of the commit only afterward.
+    /// This shard applies a part of at least this size only after it has sent the outcome. Applying it first would
+    /// delay the other replicas, and the next node that waits for a hot key.
     /// </summary>
     private const int DeferredBytesMin = 4 << 10;
 
@@ -42,7 +43,8 @@ internal sealed class BatchCommit
     private const int AttemptsWithinSiteMax = 2;
 
     /// <summary>
-    /// With replicas in only two sites, a cut link would leave read locks in place. Nearby sites gain nothing.
+    /// The conditions under which a read-only batch takes locks. With replicas in only two sites, a network partition
+    /// would leave the locks in place, and nearby sites gain nothing.
     /// </summary>
     private const int ReadLockSitesMin = 3, ReadLockRoundTripMsMin = 10;
 

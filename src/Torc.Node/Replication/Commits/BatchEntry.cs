@@ -16,13 +16,14 @@ namespace Torc.Node.Replication.Commits;
 /// and everything newer came later.
 /// </param>
 /// <param name="Base">
-/// Not none: in the place of its value the row has a <see cref="ValuePatch"/> for the row of this version.
+/// If set, the row contains a <see cref="ValuePatch"/> against the row of this version, instead of a full value.
 /// </param>
 internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
 {
-    /// <summary>The log takes the whole row instead of an edit that is above this fraction of it.</summary>
+    /// <summary>The whole row is logged instead of an edit that has at least 1/N of the row's size.</summary>
     private const int EditOneIn = 4;
 
+    /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
     public ulong GateKey => Request.GateKeyOf(Keyspace, KeyHash);
 
     private ulong KeyHash { get; } = StableHash.Hash64(Key);
@@ -41,13 +42,18 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     [MethodImpl(MethodImplOptions.NoInlining)]
     public LockedValue ValueAt(long wallMs) => IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
 
-    /// <summary>It is a patch for that row.</summary>
+    /// <summary>Whether this entry is a patch against the given row.</summary>
     public bool IsFor(in RowView row) => IsPatch && ValueAt(0).IsFor(row);
 
-    /// <summary>It is a patch that a copy with this row needs and cannot apply.</summary>
+    /// <summary>
+    /// Whether a replica with the given row needs this patch, but lacks the version that it is based on.
+    /// </summary>
     public bool LacksBaseIn(in RowView row) => IsPatch && row.MaxVersion < Stamp && !IsFor(row);
 
-    /// <summary>The same part without a patch, if the row is that before it or after it.</summary>
+    /// <summary>
+    /// Returns this entry with a full row instead of its patch, if the given row is the patch's base or its result.
+    /// Otherwise returns the entry unchanged.
+    /// </summary>
     public BatchEntry WithFullRow(in RowView row)
     {
         if (IsPatch && row.MaxVersion == Stamp)
@@ -69,11 +75,11 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return this with { Row = whole.Written.ToArray(), Base = Version.None };
     }
 
-    /// <summary>The same by the row of a shard.</summary>
+    /// <summary>Like <see cref="WithFullRow"/>, using the row that the shard stores.</summary>
     public BatchEntry WithFullRowFrom(Shard shard, ushort partition) =>
         IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found ? WithFullRow(row) : this;
 
-    /// <summary>What the patch makes of the row that it is for.</summary>
+    /// <summary>Returns the result of applying the patch to its base row.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public RowView ResultOn(scoped in RowView row)
     {
@@ -87,7 +93,9 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return made;
     }
 
-    /// <summary>Whether a replica with this row can <see cref="Apply"/> it, provided it has the space.</summary>
+    /// <summary>
+    /// Checks whether a replica with this row can <see cref="Apply"/> the entry, and computes the space that it needs.
+    /// </summary>
     public ApplyOutcome Prepare(Shard shard, ushort partition, in RowView row, out SpaceNeed need)
     {
         need = default;
@@ -126,12 +134,14 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     }
 
     /// <summary>
-    /// Puts the row into place. A patch whose row was replaced, flushed or has expired changes nothing.
+    /// Stores the new row. A patch has no effect if its base row was replaced, flushed or has expired.
     /// </summary>
-    /// <param name="shard">That has the copy.</param>
-    /// <param name="partition">Of the key.</param>
-    /// <param name="finished">What was read from disk.</param>
-    /// <param name="counts">It is to be taken as long as there is any room.</param>
+    /// <param name="shard">The shard that has the replica.</param>
+    /// <param name="partition">The key's partition.</param>
+    /// <param name="finished">The completed disk read of an earlier attempt, if any.</param>
+    /// <param name="counts">
+    /// Whether the write may use the store's reserved space, because other replicas have it too.
+    /// </param>
     public ApplyResult Apply(Shard shard, ushort partition, ColdRead? finished, bool counts = true)
     {
         RecordKey key = KeyIn(partition);

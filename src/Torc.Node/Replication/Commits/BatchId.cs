@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Commits;
 /// <summary>
 /// Identifies a write batch and its commit record: <c>actor u64 | record u32 | home u16 | sequence u64</c>.
 /// </summary>
-/// <param name="Actor">The coordinator's node and run.</param>
+/// <param name="Actor">Identifies the coordinator's node and its current process start.</param>
 /// <param name="Record">The coordinator's shard in the high 10 bits, and the number of one of its records.</param>
 /// <param name="Home">The partition that stores the commit record.</param>
 /// <param name="Sequence">Rises with each batch of the coordinator's shard.</param>
@@ -15,7 +15,10 @@ internal readonly record struct BatchId(ulong Actor, uint Record, ushort Home, u
 
     public ushort Node => new Actor(Actor).NodeId;
 
-    /// <summary>The coordinator's shard. Shard i has partition i, so this number also addresses messages.</summary>
+    /// <summary>
+    /// The coordinator's shard. Messages are addressed by partition, and shard i always owns partition i, so this
+    /// number also serves as the shard's address.
+    /// </summary>
     public ushort Shard => (ushort)(Record >> ShardShift);
 
     public static BatchId Read(ref ByteReader from) =>

@@ -4,8 +4,8 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// Issues batch IDs, and reuses their commit records so that batches leave no rows behind. A new run of the node
-/// starts with new records, because it cannot know whether replicas still need the old ones.
+/// Issues write batch IDs, and reuses their commit records so that batches leave no rows behind. After a restart the
+/// node uses new records, because it cannot know whether replicas still need the old ones.
 /// </summary>
 internal sealed class BatchIds(Shard shard)
 {
@@ -13,7 +13,10 @@ internal sealed class BatchIds(Shard shard)
     private ulong _sequence;
     private uint _records;
 
-    /// <summary>The record has the replicas of the given partition, so it is available whenever that key is.</summary>
+    /// <summary>
+    /// Returns a new batch ID. The partition of its commit record (the home) has the same replicas as the given
+    /// partition, so the record is available whenever that partition is.
+    /// </summary>
     public BatchId Next(ushort partition, bool needsRecord)
     {
         _sequence++;

@@ -39,6 +39,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     /// <summary>The key is a <see cref="Homes.RequestRecord"/>, which only <see cref="Below"/> constrains.</summary>
     public bool IsRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
 
+    /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
     public ulong GateKey => Entry.GateKey;
 
     public RecordKey RecordKey => Entry.KeyIn(Partition);

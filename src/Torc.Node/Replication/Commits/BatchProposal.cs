@@ -9,7 +9,9 @@ namespace Torc.Node.Replication.Commits;
 /// <param name="OnEnded">Is called once, and never during the call that starts the commit.</param>
 internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Action<BatchResult> OnEnded)
 {
-    /// <summary>See <see cref="PrepareMessage.Priority"/>.</summary>
+    /// <summary>
+    /// The age of the transactions, by which competing batches are ordered. See <see cref="PrepareMessage.Priority"/>.
+    /// </summary>
     public Version Priority { get; init; }
 
     /// <summary>How often these transactions have been aborted.</summary>
@@ -24,7 +26,7 @@ internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Ac
     /// </summary>
     public bool ValidatesOnce { get; init; }
 
-    /// <summary>See <see cref="LocalRows.Author"/>.</summary>
+    /// <summary>The ID of the local client that wrote the batch, or 0. See <see cref="LocalRows.Author"/>.</summary>
     public long Author { get; init; }
 }
 

@@ -21,7 +21,10 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
 
     public int Bytes { get; set; }
 
-    /// <summary>See <see cref="PrepareMessage.SiteParts"/>. It is 0 if the part does not report its vote.</summary>
+    /// <summary>
+    /// See <see cref="PrepareMessage.SiteParts"/>. It is 0 unless the part also reports its vote within its site (data
+    /// center).
+    /// </summary>
     public ushort SiteParts { get; set; }
 
     public bool IsSent { get; set; }
@@ -114,7 +117,10 @@ internal sealed class BatchVotes
         .SelectMany(static part => part.Keys.Zip(part.Vote?.Votes ?? []))
         .Where(static pair => pair.Second != KeyVote.Prepared);
 
-    /// <summary>Counts the selected parts, and takes a part that has not voted to be in favor.</summary>
+    /// <summary>
+    /// Returns the first key for which the selected parts are not a quorum, or -1. A part that has not voted yet counts
+    /// as in favor.
+    /// </summary>
     private int FirstKeyWithoutQuorum(Func<BatchPart, bool> isSelected)
     {
         int selected = 0, inFavor = 0;

@@ -6,9 +6,10 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// The proposer's side of a commit record (<see cref="CommitRecords"/>). The coordinator uses it to commit a batch,
-/// and any shard that has waited too long for a batch uses it to find out the outcome, or to abort the batch. It
-/// retries until an outcome is chosen, and then calls <see cref="ShardCommits.OnDecided"/>.
+/// The Paxos proposer of a commit record (<see cref="CommitRecords"/>), whose acceptors are the replicas of the batch's
+/// home partition. The coordinator uses it to commit a batch, and any shard that has waited too long for a batch uses
+/// it to find out the outcome, or to abort the batch. It retries until an outcome is chosen, and then calls
+/// <see cref="ShardCommits.OnDecided"/>.
 /// </summary>
 internal sealed class CommitDecision(Shard shard, BatchId batch)
 {
@@ -59,8 +60,8 @@ internal sealed class CommitDecision(Shard shard, BatchId batch)
     }
 
     /// <summary>
-    /// The same for a <see cref="SiteCommit"/>. Replicas may have accepted at any time since the batch began, so the
-    /// round counts as having begun then.
+    /// Like <see cref="Commit"/>, for a commit across data centers (<see cref="SiteCommit"/>). Replicas may have
+    /// accepted at any time since the batch began, so the round counts as having begun then.
     /// </summary>
     /// <param name="map">The map by which the batch was prepared.</param>
     /// <param name="beganMicros">When the batch began.</param>
@@ -163,7 +164,10 @@ internal sealed class CommitDecision(Shard shard, BatchId batch)
         shard.Commits.Links.End();
     }
 
-    /// <summary>Also shortens the round, because the members that could still complete it may be frozen.</summary>
+    /// <summary>
+    /// Counts a node as failed. This also shortens the round, because the members that could still complete it may be
+    /// frozen.
+    /// </summary>
     private void Fail(ushort node)
     {
         if (Members.IndexOf(node) is not (>= 0 and int member))

@@ -7,9 +7,10 @@ namespace Torc.Node.Replication.Commits;
 /// Sends the commit protocol's messages to any shard of any node, including this node and this shard.
 /// </summary>
 /// <remarks>
-/// No message may reveal a vote that a crash could lose. If replies wait for a sync, this shard's own votes pass the
-/// durability gate like everybody else's, so requests can leave at once and all replicas sync in parallel. Otherwise
-/// waiting for the log is cheap, so own votes count immediately, and every message passes the gate instead.
+/// No message may reveal a vote that a crash could lose. The durability gate ensures this by delaying "gated" messages
+/// until the log is durable. If that takes a sync, this shard's own votes pass the gate like those of its peers, so
+/// requests can leave at once and all replicas sync in parallel. Otherwise waiting for the log is cheap, so its own
+/// votes count immediately, and every message passes the gate instead.
 /// </remarks>
 internal sealed class CommitLinks(Shard shard)
 {
@@ -42,11 +43,11 @@ internal sealed class CommitLinks(Shard shard)
     {
         if (IsLocal(node, partition))
             return Begin(null, kind, partition);
-        shard.Stalls.OnAsked(node, shard.Now); // the end of the turn notes only immediate messages
+        shard.Stalls.OnAsked(node, shard.Now); // gated requests are not tracked automatically
         return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
     }
 
-    /// <summary>Like <see cref="BeginRequest"/>, for a message that vouches for records in the log.</summary>
+    /// <summary>Like <see cref="BeginRequest"/>, for a message that must wait until the log is durable.</summary>
     public ByteWriter BeginReply(ushort node, PeerMessageKind kind, ushort partition) =>
         Begin(IsLocal(node, partition) && !shard.WaitsForSync ? null : Gated(node), kind, partition);
 
@@ -61,7 +62,10 @@ internal sealed class CommitLinks(Shard shard)
         _body.ClearAndKeep(RetainedBytesMax);
     }
 
-    /// <summary>Makes the host give this shard another turn soon, after the inputs that are already waiting.</summary>
+    /// <summary>
+    /// Asks the host for another turn (one run of the shard on a batch of inputs), after the inputs that are already
+    /// waiting.
+    /// </summary>
     public void RequestTurn()
     {
         Begin(shard.Outbox.Immediate(shard.View.Self), PeerMessageKind.Wake, (ushort)shard.Index);

@@ -1,5 +1,6 @@
 // The acceptor's side of commit records. A commit record decides, with single-decree Paxos, whether a write batch
-// commits. Its state is two empty rows of the system keyspace, which carry their information in their versions:
+// commits. Its state is two empty rows of the system keyspace in the batch's home partition, which carry their
+// information in their versions:
 //
 //   name     | 0 | 'p' (promised) or 'a' (accepted) | actor u64 | record u32 |
 //   version  | the batch's sequence number | the proposal |
@@ -95,7 +96,10 @@ internal sealed class CommitRecords(Shard shard)
             return found != FindOutcome.Cold;
         }
 
-        /// <summary>Uses the store's reserve, because keys stay locked until the record is written.</summary>
+        /// <summary>
+        /// Stores a promise or an acceptance. It may use the store's reserved space, because keys stay locked until the
+        /// record is written.
+        /// </summary>
         private bool TryWrite(Version version)
         {
             RecordKey key = KeyOf(request.Batch, request.IsAccept ? Accepted : Promised, stackalloc byte[NameBytes]);

@@ -8,7 +8,8 @@
 //
 //   message  | shard u16 | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
 //
-// WATCH waits until the replicas grant its claim, so it has a longer message (WatchClaim, WatchClaimMessage).
+// A gate key is a hash of the database and the key. WATCH waits until the replicas grant its claim, so it has a longer
+// message (WatchClaim, WatchClaimMessage).
 
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
@@ -20,7 +21,8 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// Who claims a key. A shard has at most one claim of each kind on a key, except for WATCH. These numbers are sent.
+/// The kinds of work that claim keys. A shard has at most one claim of each kind on a key, except for WATCH. The
+/// numbers are part of the wire format.
 /// </summary>
 [Flags]
 internal enum Claimants : byte
@@ -30,13 +32,19 @@ internal enum Claimants : byte
     /// <summary>Optimistic transactions.</summary>
     Group = 1,
 
-    /// <summary>A transaction that holds the key at its coordinator (<see cref="LockOperation"/>).</summary>
+    /// <summary>
+    /// A pessimistic transaction, which makes other requests queue at the key's coordinator
+    /// (<see cref="LockOperation"/>).
+    /// </summary>
     Hold = 2,
 
     /// <summary>Commands on the single key (<see cref="WriteClaims"/>).</summary>
     Writes = 4,
 
-    /// <summary>A connection between WATCH and EXEC (<see cref="WatchClaim"/>). Never a shard's own claim.</summary>
+    /// <summary>
+    /// A connection between WATCH and EXEC (<see cref="WatchClaim"/>). Even the shard that sent this claim treats it
+    /// like a peer's.
+    /// </summary>
     Watch = 8,
     All = Group | Hold | Writes | Watch,
 }
@@ -55,7 +63,7 @@ internal sealed class KeyClaims(Shard shard)
     /// <summary>By this time a claim has reached every replica that has a link to its node.</summary>
     private const int PropagationMs = 10;
 
-    /// <summary>Takes the place of the actor in a read's priority; see <see cref="ForReads"/>.</summary>
+    /// <summary>Replaces the writer ID in the priority of read-only work; see <see cref="ForReads"/>.</summary>
     private const ulong ReadMark = 1;
 
     private readonly Dictionary<ulong, List<Claim>> _byKey = [];
@@ -70,8 +78,8 @@ internal sealed class KeyClaims(Shard shard)
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
     /// <summary>
-    /// The same priority for work that only reads. It ignores all claims on a key that WATCH has claimed, because it
-    /// cannot abort that EXEC, and the other claimants may be waiting for the EXEC too.
+    /// Marks a priority as belonging to read-only work. Such work ignores all claims on a key that WATCH has claimed,
+    /// because it cannot abort that EXEC, and the other claimants may be waiting for the EXEC too.
     /// </summary>
     public static Version ForReads(Version priority) => priority with { ActorValue = ReadMark };
 
@@ -109,8 +117,9 @@ internal sealed class KeyClaims(Shard shard)
     }
 
     /// <summary>
-    /// Enforces a claim that the batch's coordinator has not seen, because their link is cut or the claim is new.
-    /// Between the nodes of another site, that is left to its own replicas, which hear of a withdrawal in time.
+    /// Whether to refuse a key because of an older claim that the batch's coordinator has not seen, since their link is
+    /// down or the claim is new. Conflicts between two nodes of another data center are left to the replicas there,
+    /// which learn of a withdrawal in time.
     /// </summary>
     public bool Refuses(PrepareMessage prepare, in BatchKey key)
     {
@@ -129,7 +138,7 @@ internal sealed class KeyClaims(Shard shard)
 
     /// <summary>Claims a key, or renews the claim. An older claim of the same kind stays in place.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="claimant">One kind.</param>
+    /// <param name="claimant">The kind of claimant, as a single flag.</param>
     /// <param name="priority">A timestamp from when the work arrived.</param>
     /// <param name="isShared">False if only work in this shard competes for the key, so no peer needs to know.</param>
     /// <returns>Whether the claim is new, so that the caller has to withdraw it later.</returns>
@@ -343,10 +352,12 @@ internal sealed class KeyClaims(Shard shard)
         /// <summary>When the claim was last sent or received. Null if it has never left this node.</summary>
         public long? SentMicros { get; set; }
 
-        /// <summary>This replica has told a WATCH that it is first.</summary>
+        /// <summary>Whether this replica has notified the WATCH that its claim is the oldest.</summary>
         public bool IsGranted { get; set; }
 
-        /// <summary>Whether that shard already orders its own work around this claim.</summary>
+        /// <summary>
+        /// Whether this is the given shard's own claim, which that shard already respects when it schedules its work.
+        /// </summary>
         public bool IsOf(ShardAddress shard) => owner == shard && claimant != Claimants.Watch;
     }
 }

@@ -6,8 +6,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// The keys that prepared batches have locked on this replica. Nothing else may change or promise a locked key, and a
-/// key that the batch writes may not be read either, because the batch may already be committed.
+/// The keys that prepared write batches have locked on this replica, indexed by gate key (a hash of the database and
+/// the key). Nothing else may write a locked key or give a Paxos promise for it. A key that the batch writes may not be
+/// read either, because the batch may already be committed.
 /// </summary>
 /// <remarks>
 /// Batches that only read a key share its lock. Once a write waits for the key here, no further batch may join them,
@@ -27,16 +28,19 @@ internal sealed class KeyLocks
     /// <summary>An upper bound on the versions that the locked keys are about to get.</summary>
     public Version Newest => IsEmpty ? Version.None : _newest;
 
-    /// <summary>Set while a part writes its own keys.</summary>
+    /// <summary>Set while a lock holder writes its own keys.</summary>
     public bool IsBypassed { get; set; }
 
-    /// <summary>A lock or a claim has ended, so waiting work should look again.</summary>
+    /// <summary>A lock or a claim (<see cref="KeyClaims"/>) has ended, so waiting work should retry.</summary>
     public bool HasReleased { get; set; }
 
     /// <summary>Some work was parked because of a lock or a claim.</summary>
     public bool HasParked { get; set; }
 
-    /// <summary>The oldest holder of the key's lock. Look again after waiting for it: there may be more.</summary>
+    /// <summary>
+    /// Returns the oldest holder of the key's lock. Check again after waiting for it, because there may be other
+    /// holders.
+    /// </summary>
     public PreparedPart? HolderOf(ulong gateKey, bool onlyWrites = false) =>
         !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || !onlyWrites) ? held.Holder : null;
 

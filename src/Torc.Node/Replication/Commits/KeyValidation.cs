@@ -44,7 +44,8 @@ internal sealed class KeyValidation(Shard shard)
         GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed));
 
     /// <summary>
-    /// The checks that need no row. Raises <paramref name="newest"/> to a promise that is in the way.
+    /// Runs the checks that do not need the row. If a Paxos promise or a watermark blocks the write, raises
+    /// <paramref name="newest"/> to its version.
     /// </summary>
     public KeyVote CheckAccess(PrepareMessage prepare, in BatchKey key, ref Version newest)
     {
@@ -77,7 +78,7 @@ internal sealed class KeyValidation(Shard shard)
             return row.MaxVersion < key.Below ? KeyVote.Prepared : KeyVote.Newer;
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
-        // An only replica never lags, and may delete or evict a row without leaving a tombstone.
+        // A sole replica never lags, and may delete or evict a row without leaving a tombstone.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
         bool isValid = (mayLag && version < key.Below) || row.Digest == key.Digest;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsFor(row)))

@@ -2,7 +2,9 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>What a <see cref="PrepareMessage"/> asks of a replica. These numbers are sent and logged.</summary>
+/// <summary>
+/// The action that a <see cref="PrepareMessage"/> requests. The numbers are part of the wire and log formats.
+/// </summary>
 internal enum PrepareMode : byte
 {
     /// <summary>Validate the keys of a read-only batch, without locking or logging.</summary>
@@ -12,12 +14,15 @@ internal enum PrepareMode : byte
     Lock = 2,
 
     /// <summary>
-    /// The same, and accept the commit if all keys are valid. The coordinator has prepared every key itself, so one
-    /// more replica completes the majority.
+    /// Like <see cref="Lock"/>, and accept the commit if all keys are valid. The coordinator has prepared every key
+    /// itself, so one more replica completes the majority.
     /// </summary>
     LockAndCommit = 3,
 
-    /// <summary>Like <see cref="Lock"/>, and report the vote within the site (<see cref="SiteCommit"/>).</summary>
+    /// <summary>
+    /// Like <see cref="Lock"/>, and report the vote within the replica's site, or data center
+    /// (<see cref="SiteCommit"/>).
+    /// </summary>
     LockAndReport = 4,
 }
 
@@ -34,8 +39,10 @@ internal enum PrepareMode : byte
 /// <param name="Attempt">How often the batch's transactions have been aborted.</param>
 /// <param name="PatienceMs">The value of <see cref="PatienceMsFor"/> on a first attempt.</param>
 /// <param name="HomeEpoch">The epoch of the commit record's partition in the coordinator's map.</param>
-/// <param name="Priority">The batch yields to older claims. None if it yields to no claim.</param>
-/// <param name="Keys">At least one.</param>
+/// <param name="Priority">
+/// The batch's age. It yields to older work that has claimed its keys (<see cref="KeyClaims"/>), unless this is none.
+/// </param>
+/// <param name="Keys">The keys of this part, at least one.</param>
 internal sealed record PrepareMessage(
     BatchId Batch,
     ushort Part,

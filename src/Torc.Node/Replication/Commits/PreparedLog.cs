@@ -9,8 +9,9 @@ using Torc.Storage.Disk;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// Keeps prepared parts in the log, so that their locks and rows survive a restart. Each is a record of the local
-/// keyspace, named "prepared" and a slot number u16: <c>format u8 | </c><see cref="PrepareMessage"/>.
+/// Logs this shard's prepared parts of write batches, so that their locks and rows survive a restart. Each part is a
+/// record of the local keyspace. Its key is "prepared" and a u16 slot number, and its value is <c>format u8 |
+/// </c><see cref="PrepareMessage"/>.
 /// </summary>
 internal sealed class PreparedLog(Shard shard)
 {

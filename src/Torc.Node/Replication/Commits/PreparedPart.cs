@@ -16,7 +16,10 @@ namespace Torc.Node.Replication.Commits;
 
 internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatchWaiter
 {
-    /// <summary>How long a part waits for the outcome of a batch that it has probably overtaken.</summary>
+    /// <summary>
+    /// How long a part waits for a lock of another batch from the same remote data center. That batch is probably
+    /// decided already, and this request has overtaken its outcome.
+    /// </summary>
     private const int OvertakenWaitMs = 20;
 
     private readonly KeyVote[] _votes = new KeyVote[prepare.Keys.Length];
@@ -57,7 +60,7 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
 
     public IEnumerable<BatchKey> LockedKeys => prepare.Keys.Where((_, index) => IsLocked(index));
 
-    /// <summary>Takes the locks of a part that an earlier run logged.</summary>
+    /// <summary>Takes the locks of a part that was logged before a restart.</summary>
     public void Restore(int slot)
     {
         _slot = slot;
@@ -223,7 +226,7 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
         var vote = new VoteMessage(
             Batch, prepare.Part, HasCommitted: false, (ushort)shard.ShardCount, _newest, _votes,
             catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.Home)));
-        // Only the coordinator can tell whether a catch-up has invalidated its own vote.
+        // Only the coordinator can decide whether it may have lost its own vote (see ServedCatchUps).
         bool mayCommit = prepare.Mode == PrepareMode.LockAndCommit && BatchVotes.IsInFavor(vote)
             && !Array.Exists(vote.CatchUps, served => served.Node == Batch.Node);
         if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.HomeEpoch))
@@ -271,7 +274,10 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
         _waiters.Clear();
     }
 
-    /// <summary>Reads must run now, because the next batch may lock a busy key again in the same turn.</summary>
+    /// <summary>
+    /// Resumes waiting reads immediately, because the next batch may lock a busy key again before they would otherwise
+    /// run.
+    /// </summary>
     private void ResumeReads()
     {
         for (int index = 0; index < prepare.Keys.Length && !shard.Queues.IsEmpty; index++)

@@ -14,7 +14,7 @@ internal sealed class PreparedParts(Shard shard)
     /// <summary>A commit takes two round trips and two syncs, and one more of each is allowed for variance.</summary>
     private const int RoundsAllowed = 3;
 
-    /// <summary>A confirmation that needs a sync waits this long for a vote, which needs one anyway.</summary>
+    /// <summary>How long a confirmation waits to share a log sync with a vote, which needs a sync anyway.</summary>
     private const int ConfirmationDelayMs = 80;
 
     private readonly Dictionary<(BatchId Batch, ushort Part), PreparedPart> _parts = [];
@@ -28,7 +28,7 @@ internal sealed class PreparedParts(Shard shard)
 
     public bool IsEmpty => _parts.Count == 0;
 
-    /// <summary>Restores the locks of an earlier run. Returns false if some of them are unreadable.</summary>
+    /// <summary>Restores the locks from before a restart. Returns false if some of them are unreadable.</summary>
     public bool TryLoad(IDisk disk)
     {
         List<(int Slot, PrepareMessage? Part)> logged = PreparedLog.Read(shard.Store, disk);
@@ -103,10 +103,10 @@ internal sealed class PreparedParts(Shard shard)
     }
 
     /// <summary>
-    /// Whether work that looks at many keys has to call <see cref="WaitForLocks"/> first, because a committed batch
-    /// may not have been applied here yet.
+    /// Whether work that scans many keys has to call <see cref="WaitForLocks"/> first, because a committed batch may
+    /// not have been applied here yet.
     /// </summary>
-    /// <param name="partition">The partition that it looks at, or null for all.</param>
+    /// <param name="partition">The partition to scan, or null for all.</param>
     public bool MustWaitForLocks(ushort? partition) => !IsEmpty && !_isResumingAfterLocks && Holders(partition).Any();
 
     /// <summary>Resumes the waiter when the current locks are released. Later locks do not extend the wait.</summary>

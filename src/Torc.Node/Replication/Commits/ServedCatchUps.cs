@@ -3,7 +3,9 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>A node began to catch up from this shard so long ago: <c>node u16 | age in microseconds i64</c>.</summary>
+/// <summary>
+/// A node that began to catch up from this shard, and how long ago: <c>node u16 | age in microseconds i64</c>.
+/// </summary>
 internal readonly record struct ServedCatchUp(ushort Node, long AgeMicros);
 
 /// <summary>
@@ -11,8 +13,9 @@ internal readonly record struct ServedCatchUp(ushort Node, long AgeMicros);
 /// </summary>
 /// <remarks>
 /// A replica can vote, lose its disk, and catch up from a peer that has not received the same request yet. If that
-/// peer's late vote completed the quorum, only one of the two would know of it. So whoever counts votes ignores a node
-/// that began to catch up after the request was sent. Only durations are compared, so clocks need not agree.
+/// peer's late vote completed the quorum, only one of the two would know of the request. The shard that counts the
+/// votes therefore ignores a node that began to catch up after the request was sent. Only durations are compared, so
+/// clocks need not agree.
 /// </remarks>
 internal sealed class ServedCatchUps(Shard shard)
 {
@@ -45,7 +48,8 @@ internal sealed class ServedCatchUps(Shard shard)
         served.Node != shard.View.Self && served.AgeMicros < shard.Now.MonotonicMicros - sentMicros;
 
     /// <summary>
-    /// Catch-ups from that time may be forgotten, so answers to a request of that age must not count.
+    /// Whether catch-ups from the given time may have been forgotten, so that replies to a request of that age must not
+    /// count.
     /// </summary>
     public bool IsTooOld(long micros) =>
         shard.Now.MonotonicMicros - micros > shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs;

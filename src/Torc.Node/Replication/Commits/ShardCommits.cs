@@ -53,7 +53,10 @@ internal sealed class ShardCommits(Shard shard)
 
     public void Remove(BatchCommit commit) => _commits.Remove(commit.Id);
 
-    /// <summary>Calls the action later in the turn, when no group is being formed.</summary>
+    /// <summary>
+    /// Queues a result for <see cref="Drain"/>, so that the callback never runs while transactions are being grouped
+    /// into a batch.
+    /// </summary>
     public void Report(Action<BatchResult> onEnded, BatchResult result)
     {
         if (result.Outcome != BatchOutcome.Committed)

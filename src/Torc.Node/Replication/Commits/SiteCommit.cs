@@ -1,4 +1,5 @@
-// Lets a batch commit in one round trip between sites, however its keys are spread over nodes and shards.
+// Lets a write batch commit in one round trip between sites (data centers), however its keys are spread over nodes and
+// shards. A part is the share of the batch that goes to one shard of one node.
 //
 // The coordinator's site votes first. If those votes and all the parts of another site would be a quorum for every key,
 // these parts report their votes to the commit record's replicas in their own site too (SiteVotes). Such a replica
@@ -30,7 +31,8 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
 
     /// <summary>
     /// Returns null unless the batch needs exactly one other site for its majorities. A batch that needs every site, as
-    /// in an active-active database, must stay abortable, or an unnoticed cut would lock out local writes.
+    /// in an active-active database, must stay abortable, or an undetected network partition would lock out local
+    /// writes.
     /// </summary>
     public static SiteCommit? TryCreate(Shard shard, BatchVotes votes)
     {
@@ -50,7 +52,10 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
             Array.ForEach(site, part => part.SiteParts = (ushort)site.Length);
     }
 
-    /// <summary>A batch that a silent site may have committed cannot be aborted, so its keys stay locked.</summary>
+    /// <summary>
+    /// Whether the part's node is healthy enough to rely on. If an unresponsive site may have committed a batch, the
+    /// batch cannot be aborted, and its keys stay locked.
+    /// </summary>
     private bool IsUsable(BatchPart part) =>
         !part.IsLost && shard.View.ReluctanceOf(part.Node) == 0 && !shard.Stalls.IsSilent(part.Node);
 

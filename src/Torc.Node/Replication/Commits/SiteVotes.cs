@@ -4,7 +4,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>A part has prepared all its keys: <c>batch ID | home epoch u64 | part u16 | site parts u16</c>.</summary>
+/// <summary>
+/// Reports that one shard has prepared its part of a write batch: <c>batch ID | home epoch u64 | part u16 | site parts
+/// u16</c>. The home is the partition of the batch's commit record.
+/// </summary>
 internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, ushort Part, ushort SiteParts)
 {
     public static SiteVoteMessage Read(ref ByteReader from) =>
@@ -20,17 +23,21 @@ internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, 
 }
 
 /// <summary>
-/// The remote site's side of a <see cref="SiteCommit"/>. Reports may be lost, because the coordinator sends its own
-/// ballot in any case.
+/// The side of a <see cref="SiteCommit"/> that runs in the remote site (data center). It counts the site's prepared
+/// parts, and accepts the commit when all have reported. Losing a report is harmless, because the coordinator sends its
+/// own ballot in any case.
 /// </summary>
 internal sealed class SiteVotes(Shard shard)
 {
     private readonly Dictionary<BatchId, (HashSet<ushort> Parts, long UntilMicros)> _tallies = [];
 
-    /// <summary>Only the coordinator can tell whether a catch-up has invalidated one of the other votes.</summary>
+    /// <summary>
+    /// Whether a vote is reported within the site. A vote that lists catch-ups is not, because only the coordinator can
+    /// decide whether those nodes may have lost their votes (<see cref="ServedCatchUps"/>).
+    /// </summary>
     public static bool IsReported(VoteMessage vote) => BatchVotes.IsInFavor(vote) && vote.CatchUps.Length == 0;
 
-    /// <summary>Tells the commit record's replicas in this site that a part is prepared.</summary>
+    /// <summary>Notifies the commit record's replicas in this site that a part is prepared.</summary>
     public void Report(PrepareMessage prepare)
     {
         ClusterMap map = shard.View.Map!;

@@ -9,15 +9,19 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     /// <summary>The size of a record without its key and row.</summary>
     public const int RecordBytes = 40;
 
-    /// <summary>The part of <see cref="Bytes"/> for feed outboxes, which <see cref="Grows"/> ignores.</summary>
+    /// <summary>
+    /// The share of <see cref="Bytes"/> for outboxes (undelivered change feed entries), which <see cref="Grows"/>
+    /// ignores.
+    /// </summary>
     public long OutboxBytes { get; init; }
 
     /// <summary>How much smaller the values of the other keys become.</summary>
     public long FreedBytes { get; init; }
 
     /// <summary>
-    /// Whether the writes may use the space that is kept for deletes. Feed entries may do so only with writes that free
-    /// more, because they could otherwise use it up, and dropping the feed needs it too.
+    /// Whether the writes may use the space that is reserved for deletes. Feed entries qualify only together with
+    /// writes that free at least as much, because they could otherwise exhaust the reserve, which dropping the feed
+    /// needs too.
     /// </summary>
     public bool MayUseReserve => !Grows && OutboxBytes <= FreedBytes;
 

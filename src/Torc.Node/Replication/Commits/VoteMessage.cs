@@ -8,10 +8,10 @@ internal enum KeyVote : byte
 {
     Prepared = 0,
 
-    /// <summary>The key is locked, but the replica is catching up, so its vote does not count.</summary>
+    /// <summary>The replica has locked the key, but is catching up, so its vote does not count.</summary>
     NotInSync = 1,
 
-    /// <summary>The key is locked, claimed or promised for other work.</summary>
+    /// <summary>Other work has locked the key, has an older claim on it, or holds a Paxos promise for it.</summary>
     Conflict = 2,
 
     /// <summary>The replica has a newer row than the one that was read.</summary>
@@ -37,7 +37,7 @@ internal enum KeyVote : byte
 /// <param name="HasCommitted">The replica has accepted the commit (<see cref="PrepareMode.LockAndCommit"/>).</param>
 /// <param name="Shards">The number of shards on the replica's node.</param>
 /// <param name="Newest">The newest version that made the replica refuse a key.</param>
-/// <param name="Votes">One for each key.</param>
+/// <param name="Votes">One vote for each key of the part.</param>
 /// <param name="CatchUps">See <see cref="ServedCatchUps"/>.</param>
 internal sealed record VoteMessage(
     BatchId Batch,

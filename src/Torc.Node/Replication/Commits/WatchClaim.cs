@@ -13,16 +13,21 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>A session sends this to a shard twice: to wait for the turn, and after <see cref="Release"/>.</summary>
-/// <param name="keys">At least one.</param>
-/// <param name="priority">That of the connection's earlier claims, or none to join the end of the queue.</param>
+/// <summary>
+/// The claim of one WATCH. A session sends this object to a shard twice: to make the claim, and again after
+/// <see cref="Release"/> to withdraw it.
+/// </summary>
+/// <param name="keys">The watched keys, at least one.</param>
+/// <param name="priority">
+/// The priority of the connection's earlier claims, or none to join the end of the queue.
+/// </param>
 /// <param name="isRetry">The connection's last EXEC was aborted although it had a claim.</param>
 internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRetry) : IShardWork
 {
     /// <summary>How long the keys stay claimed after WATCH has stopped waiting.</summary>
     public const int LeaseMs = 100;
 
-    /// <summary>The lease also covers the round trips between sites of WATCH, two reads and EXEC.</summary>
+    /// <summary>The round trips between data centers that extend the lease: for WATCH, two reads and EXEC.</summary>
     public const int LeaseRoundTrips = 4;
 
     private const int RenewalMs = 40, SettlingMs = 5;
@@ -39,8 +44,8 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         New,
 
         /// <summary>
-        /// Grants do not count before the first renewal. A plain write that is already on its way may be superseded and
-        /// run again, and the replicas make the claim wait for it only from then on.
+        /// Grants are ignored until the first renewal. A plain write in flight may be superseded and retried, and the
+        /// replicas make the claim wait for that write only once the retry has begun.
         /// </summary>
         Settling,
         Waiting,

@@ -2,7 +2,7 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>What a <see cref="WatchClaimMessage"/> says. These numbers are sent.</summary>
+/// <summary>The action in a <see cref="WatchClaimMessage"/>. The numbers are part of the wire format.</summary>
 internal enum WatchClaimStep : byte
 {
     /// <summary>Makes or renews the claim.</summary>
@@ -17,8 +17,9 @@ internal enum WatchClaimStep : byte
 }
 
 /// <summary>
-/// The message of a <see cref="WatchClaim"/>, from cluster level 8 on. It extends that of <see cref="KeyClaims"/>:
-/// <c>sender's shard u16 | gate key u64 | claimant u8 | priority 16 | step u8</c>.
+/// The message of a <see cref="WatchClaim"/>, which reserves a contended key between WATCH and EXEC, from cluster level
+/// 8 on. It extends the message of <see cref="KeyClaims"/>: <c>sender's shard u16 | gate key u64 | claimant u8 |
+/// priority 16 | step u8</c>. The gate key is a hash of the database and the key.
 /// </summary>
 internal readonly record struct WatchClaimMessage(ulong GateKey, Version Priority, WatchClaimStep Step)
 {

@@ -5,9 +5,10 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// Decides when single-key commands get their turn on a key that transactions have locked or claimed. Until then they
-/// wait in <see cref="KeyQueues"/>. They claim the key too (<see cref="KeyClaims"/>), and keep the claim while they
-/// run, so that a stream of transactions cannot starve them.
+/// Decides when single-key commands may run on a key that transactions have locked or claimed (reserved in order of
+/// age, see <see cref="KeyClaims"/>). Until then they wait in <see cref="KeyQueues"/>. They claim the key too, and keep
+/// the claim while they run, so that a stream of transactions cannot starve them. Keys are identified by their gate
+/// key, a hash of the database and the key.
 /// </summary>
 internal sealed class WriteClaims(Shard shard)
 {
@@ -16,7 +17,7 @@ internal sealed class WriteClaims(Shard shard)
 
     /// <summary>
     /// After this time a command goes ahead of optimistic transactions. They keep their priority across aborts, so a
-    /// wide one could keep the key until the command times out.
+    /// transaction on many keys could otherwise keep the key until the command times out.
     /// </summary>
     private const int YieldMsMax = 400;
 
@@ -91,12 +92,18 @@ internal sealed class WriteClaims(Shard shard)
         }
     }
 
-    /// <summary>Commands never overtake an older hold, because its script would have to start again.</summary>
+    /// <summary>
+    /// Whether the commands must keep waiting. They never overtake an older hold (a transaction's lock at the key's
+    /// coordinator), because that transaction would have to start again.
+    /// </summary>
     private bool MustWait(WriteClaim claim) =>
         IsTaken(claim.Key.GateKey, claim.Priority)
         || shard.Commits.Claims.HasOlder(claim.Key.GateKey, claim.Age, own: Claimants.None, others: Claimants.Hold);
 
-    /// <summary>A hold on this node does not count, because commands queue behind it in the key's gate.</summary>
+    /// <summary>
+    /// Whether a transaction has locked the key or has an older claim. A hold on this node does not count, because
+    /// commands already wait behind it in the key's queue.
+    /// </summary>
     private bool IsTaken(ulong gateKey, Version priority)
     {
         if (shard.Locks.HolderOf(gateKey) is not { } holder)

@@ -13,8 +13,8 @@ internal static class ArgumentText
     private const int IntegerBytesMax = 20;
 
     /// <summary>
-    /// A 64-bit integer in its one spelling: no plus, no leading zeros, no spaces, no minus zero (Redis'
-    /// <c>string2ll</c>).
+    /// Parses a 64-bit integer in canonical form, like Redis's <c>string2ll</c>: no plus sign, leading zeros, spaces or
+    /// negative zero.
     /// </summary>
     public static bool TryInteger(ReadOnlySpan<byte> text, out long value)
     {
@@ -37,7 +37,7 @@ internal static class ArgumentText
     }
 
     /// <summary>
-    /// Whether the arguments from one place to another are integers. If one is not, the reply says so.
+    /// Checks that the arguments in an inclusive range are integers, and writes an error reply if not.
     /// </summary>
     public static bool AreIntegers(Request request, int first, int last, ByteWriter reply)
     {
@@ -52,8 +52,8 @@ internal static class ArgumentText
     }
 
     /// <summary>
-    /// A number as Redis takes it for a score: digits with a point and an exponent, or an infinity; no spaces, not NaN,
-    /// and within the range.
+    /// Parses a number as Redis parses a score: decimal notation with an optional exponent, or an infinity. Spaces, NaN
+    /// and values out of range are rejected.
     /// </summary>
     public static bool TryDouble(ReadOnlySpan<byte> text, out double value) =>
         RespDouble.TryParse(text, out value) && !double.IsNaN(value) && !text.ContainsAnyInRange((byte)0, (byte)' ') && !IsOutOfRange(text, value);
@@ -62,7 +62,7 @@ internal static class ArgumentText
     public static bool TryAnyDouble(ReadOnlySpan<byte> text, out double value) =>
         TryDouble(text, out value) || HexadecimalDouble.TryParse(text, out value);
 
-    /// <summary>Digits that make an infinity, or nothing.</summary>
+    /// <summary>Whether nonzero digits overflowed to infinity or underflowed to zero.</summary>
     private static bool IsOutOfRange(ReadOnlySpan<byte> text, double value)
     {
         int exponent = text.IndexOfAny((byte)'e', (byte)'E');
@@ -70,7 +70,7 @@ internal static class ArgumentText
         return (double.IsInfinity(value) || value == 0) && digits.ContainsAnyInRange((byte)'1', (byte)'9');
     }
 
-    /// <summary>A sum, unless it overflows.</summary>
+    /// <summary>Adds two integers. Returns false on overflow.</summary>
     public static bool TryAdd(long value, long increment, out long sum)
     {
         sum = unchecked(value + increment);
@@ -85,7 +85,7 @@ internal static class ArgumentText
     /// </summary>
     public static string Text(this ReadOnlySpan<byte> argument) => Encoding.UTF8.GetString(argument);
 
-    /// <summary>The number of a keyspace ("database").</summary>
+    /// <summary>Parses a database number.</summary>
     public static bool TryKeyspace(ReadOnlySpan<byte> text, out byte keyspace, out ReadOnlySpan<byte> error)
     {
         bool isNumber = TryInteger(text, out long number);

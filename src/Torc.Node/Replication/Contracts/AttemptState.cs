@@ -6,39 +6,51 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal sealed class AttemptState
 {
-    /// <summary>Of a plain write that goes on as a change: the version under which it was outranked.</summary>
+    /// <summary>
+    /// For a plain write that is retried as a read-modify-write, the version that it had when a newer write superseded
+    /// it.
+    /// </summary>
     public Version SupersededVersion { get; set; }
 
-    /// <summary>What outranked it was stamped by the same node, and so came after it.</summary>
+    /// <summary>The superseding write got its timestamp from the same node, and so really came later.</summary>
     public bool IsSupersededLocally { get; set; }
 
-    /// <summary>What its client is told when it was made.</summary>
+    /// <summary>The reply that the client gets once the superseded write has taken effect.</summary>
     public byte[] SupersededReply { get; set; } = [];
 
-    /// <summary>Some run of it may have made the change already.</summary>
+    /// <summary>An earlier attempt may already have applied the write.</summary>
     public bool MayBeApplied { get; set; }
 
-    /// <summary>It is a hedge (<see cref="Operations.Stalls.HedgedWrites"/>) that has written nothing yet.</summary>
+    /// <summary>
+    /// The request is a hedge, a duplicate of a write whose coordinator has stalled
+    /// (<see cref="Operations.Stalls.HedgedWrites"/>), and has written nothing yet.
+    /// </summary>
     public bool IsUnwrittenHedge { get; set; }
 
-    /// <summary>The number under which this node lists it as not settled; 0: it does not.</summary>
+    /// <summary>
+    /// The number under which this node tracks the request as in progress, or 0 if it is not tracked.
+    /// </summary>
     public ulong InProgressNumber { get; set; }
 
-    /// <summary>This node sent it to another coordinator, where a run may outlast the answer.</summary>
+    /// <summary>
+    /// This node has forwarded the request to another coordinator, where an attempt may still run after the client has
+    /// its reply.
+    /// </summary>
     public bool WasForwarded { get; set; }
 
     /// <summary>
-    /// Of a change that another node's client asked for: that node's first change of the key that is not settled, and
-    /// <see cref="Repeated"/> before it.
+    /// For a forwarded request, the number of the origin node's oldest update of the key that is still in progress. All
+    /// older updates have finished, except those in <see cref="Repeated"/>.
     /// </summary>
     public ulong FirstUnsettled { get; set; }
 
     /// <summary>
-    /// It was asked for at a level of one data centre, and its coordinator has made an exact change of it.
+    /// The client asked for a consistency level local to one data center, and the coordinator has upgraded the request
+    /// to an atomic update on a quorum of all replicas.
     /// </summary>
     public bool IsUpgraded { get; set; }
 
-    /// <summary>This coordinator must not start another one-round attempt of the forwarded command.</summary>
+    /// <summary>This coordinator must not try the single-round-trip protocol again for the forwarded command.</summary>
     public bool IsPastOneRound { get; set; }
 
     /// <summary>This node must refuse the forwarded command unless it can commit it in one round.</summary>
@@ -47,6 +59,7 @@ internal sealed class AttemptState
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
     public bool IsCounted { get; set; }
 
+    /// <summary>The origin node's older updates that were retried, so an attempt may still be running.</summary>
     public List<ulong> Repeated { get; } = [];
 
     /// <summary>Work for a shard of this node, in place of a command.</summary>

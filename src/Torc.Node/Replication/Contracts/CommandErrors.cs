@@ -32,7 +32,7 @@ internal static class CommandErrors
 
     public static string InvalidExpiry(CommandSpec spec) => $"ERR invalid expire time in '{spec.Name}' command";
 
-    /// <summary>Of options that a subcommand does not know.</summary>
+    /// <summary>The error for an unknown subcommand, or for options that a subcommand does not accept.</summary>
     public static string WrongSubcommand(CommandBuffer arguments) =>
         $"ERR unknown subcommand or wrong number of arguments for '{arguments[1].Text()}'. Try {arguments[0].Text().ToUpperInvariant()} HELP.";
 

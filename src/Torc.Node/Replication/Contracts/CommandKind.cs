@@ -7,7 +7,7 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 public enum CommandKind
 {
-    /// <summary>Answered by the node the client talks to, from what it knows: PING, CLIENT, COMMAND.</summary>
+    /// <summary>Answered from the local state of the client's node: PING, CLIENT, COMMAND.</summary>
     Session = 0,
 
     /// <summary>A read of one key at the connection's read level.</summary>
@@ -17,39 +17,47 @@ public enum CommandKind
     Write = 2,
 
     /// <summary>
-    /// A quorum read of one key, a change, a write; one at a time per key at the key's first healthy replica.
+    /// A quorum read of one key, followed by a write that depends on it. Such commands run one at a time per key, at
+    /// the key's first healthy replica.
     /// </summary>
     ReadModifyWrite = 3,
 
     /// <summary>Several requests, split and joined by a <c>CommandPlan</c>: MGET, DEL k1 k2, SCAN, FLUSHALL.</summary>
     Plan = 4,
 
-    /// <summary>Run by the node's broker, when the commands before it are answered: PUBLISH, SUBSCRIBE.</summary>
+    /// <summary>
+    /// Run by the node's pub/sub broker, after the connection's earlier commands are answered: PUBLISH, SUBSCRIBE.
+    /// </summary>
     Broker = 9,
 
-    /// <summary>Internal: how many live keys one replica counts in one partition of a keyspace.</summary>
+    /// <summary>Internal: counts one replica's live keys in one partition of a database.</summary>
     PartitionCount = 5,
 
     /// <summary>Internal: a hash-ordered range of the keys of one partition, joined over a read quorum.</summary>
     PartitionScan = 6,
 
-    /// <summary>Internal: raises the floor of one (keyspace, partition): everything older is deleted.</summary>
+    /// <summary>
+    /// Internal: raises the flush watermark of a database in one partition, which deletes all older rows.
+    /// </summary>
     PartitionFlush = 7,
 
     /// <summary>
-    /// Internal: takes a key for a unit of commands, or lets it go
-    /// (<see cref="Torc.Node.Replication.Transactions.LockCommands"/>).
+    /// Internal: takes or releases a transaction's hold on a key, which makes other requests queue at the key's
+    /// coordinator (<see cref="Torc.Node.Replication.Transactions.LockCommands"/>).
     /// </summary>
     Lock = 8,
 
-    /// <summary>Internal, and never sent to another node: answered with the next tick.</summary>
+    /// <summary>
+    /// Internal: a pause that is answered at the shard's next timer tick. It is never sent to another node.
+    /// </summary>
     Tick = 10,
 
-    /// <summary>Internal: stores or answers a part of a long value, whatever row its key has.</summary>
+    /// <summary>Internal: stores or returns a chunk of a large value, regardless of the key's current row.</summary>
     Chunk = 11,
 
     /// <summary>
-    /// Internal: work on several partitions of one shard, at the node that it names (<c>TaskRequest</c>).
+    /// Internal: one shard's task in a scatter-gather query, which runs on the node that the request names
+    /// (<c>TaskRequest</c>).
     /// </summary>
     ShardTask = 12,
 }

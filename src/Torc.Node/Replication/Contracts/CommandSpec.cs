@@ -34,13 +34,13 @@ public enum CommandFlags
     /// <summary>Not to be called by clients; used by plans.</summary>
     Internal = 1 << 10,
 
-    /// <summary>Redis answers it while a script runs too long.</summary>
+    /// <summary>Redis allows the command while a script is over its time limit.</summary>
     AllowBusy = 1 << 11,
 
-    /// <summary>Looks at a key without using it: the time for which it was idle goes on.</summary>
+    /// <summary>Inspects a key without resetting its idle time.</summary>
     Passive = 1 << 12,
 
-    /// <summary>It may keep its client waiting.</summary>
+    /// <summary>The command may block its client.</summary>
     Blocking = 1 << 13,
 
     PubSub = 1 << 14,
@@ -54,19 +54,20 @@ public enum CommandFlags
     /// <summary>It may be called without any key, although it can have some.</summary>
     NoMandatoryKeys = 1 << 17,
 
-    /// <summary>What follows are flags of Redis that change nothing here, and that clients may go by.</summary>
+    /// <summary>
+    /// This flag and the next two have no effect in Torc. They are reported because clients may rely on them.
+    /// </summary>
     SkipMonitor = 1 << 18,
     SkipSlowLog = 1 << 19,
     NoAsyncLoading = 1 << 20,
 
     /// <summary>
-    /// What the broker has to do with its connection's other commands depends on it: nothing is taken before it is
-    /// answered.
+    /// Changes how the pub/sub broker treats the connection, so no later command starts until this one is answered.
     /// </summary>
     ChangesSubscriber = 1 << 21,
 
     /// <summary>
-    /// Changes some bytes of a string: a long one is kept in blocks from then on
+    /// Modifies a byte range of a string. A long string is kept in blocks from then on
     /// (<see cref="Torc.Core.Cells.Large.LargeText"/>).
     /// </summary>
     UpdatesRange = 1 << 22,
@@ -97,7 +98,9 @@ public sealed record CommandSpec
 {
     private readonly KeyPositions _keys;
 
-    /// <summary>Its place in counters, subcommands included; given by the table.</summary>
+    /// <summary>
+    /// The index of this command or subcommand in per-command counters. The command table assigns it.
+    /// </summary>
     public int Number { get; internal set; }
 
     /// <summary>
@@ -114,16 +117,19 @@ public sealed record CommandSpec
 
     internal CommandTraits Traits { get; init; }
 
-    /// <summary>Never writes at a local level, even in an active-active database: LPOP.</summary>
+    /// <summary>The command needs a cluster-wide quorum, even in an active-active database: LPOP.</summary>
     internal bool NeedsGlobalOrder { get; init; }
 
     /// <summary>Changes a stream's consumer groups but not its entries, so it may run on a feed: XACK.</summary>
     internal bool ChangesOnlyGroups { get; init; }
 
-    /// <summary>Null unless the command is SET or another spelling of it.</summary>
+    /// <summary>Null unless the command is SET or a variant such as SETEX.</summary>
     internal SetForm? SetForm { get; init; }
 
-    /// <summary>1 for INCR and INCRBY, -1 for DECR and DECRBY, otherwise 0. A hot key sums such commands.</summary>
+    /// <summary>
+    /// 1 for INCR and INCRBY, -1 for DECR and DECRBY, otherwise 0. Such commands on a hot key are coalesced into one
+    /// sum.
+    /// </summary>
     internal int IncrementSign { get; init; }
 
     /// <summary>The argument that names a field or a member of the key, if any. Used only for prefetching.</summary>
@@ -132,10 +138,10 @@ public sealed record CommandSpec
     /// <summary>Lower case, as Redis prints it; a subcommand is "container|sub".</summary>
     public required string Name { get; init; }
 
-    /// <summary>The name as plans send it.</summary>
+    /// <summary>The name in ASCII, for building internal requests.</summary>
     public byte[] NameBytes => field ??= Encoding.ASCII.GetBytes(Name);
 
-    /// <summary>Number of arguments with the name; negative: at least that many.</summary>
+    /// <summary>The number of arguments, including the name. A negative value -N means at least N.</summary>
     public required int Arity { get; init; }
 
     public required CommandKind Kind { get; init; }
@@ -152,25 +158,28 @@ public sealed record CommandSpec
     internal int FirstKeyIn(CommandBuffer arguments) => _keys.FirstIn(arguments);
 
     /// <summary>
-    /// What happens to the keys, in the words of Redis' key specifications ("RW insert"), where the kind does not tell.
-    /// Several: of each key its own.
+    /// The flags of Redis key specifications ("RW insert"), if the defaults for the command's kind do not apply.
+    /// Several entries describe successive keys.
     /// </summary>
     public IReadOnlyList<string> KeyUses { get; init; } = [];
 
-    /// <summary>The same where options decide it, for a call that begins at a place among the arguments.</summary>
+    /// <summary>
+    /// Replaces <see cref="KeyUses"/> if the flags depend on options. It receives the arguments and the index at which
+    /// the command begins.
+    /// </summary>
     public Func<CommandBuffer, int, string>? KeyUseOfCall { get; init; }
 
-    /// <summary>What a user needs to be allowed its keys; given by the table.</summary>
+    /// <summary>The ACL permissions that the command needs on its keys. The command table sets them.</summary>
     internal KeyNeeds? KeyNeeds { get; set; }
 
-    /// <summary>Channels that a user has to be allowed: the first argument, or all.</summary>
+    /// <summary>The channel arguments that ACLs check: either the first argument or all of them.</summary>
     public (TopicKind Kind, bool AreAll)? Channels { get; init; }
 
-    /// <summary>Whether an argument is a secret, which no log keeps.</summary>
+    /// <summary>Whether the argument at an index is a secret that must be redacted from logs.</summary>
     public Func<CommandBuffer, int, bool>? IsSecret { get; init; }
 
     /// <summary>
-    /// The cluster level that it takes (<see cref="Torc.Core.Maps.ClusterLevel"/>): some member may not know it before.
+    /// The lowest <see cref="Torc.Core.Maps.ClusterLevel"/> at which every member supports the command.
     /// </summary>
     public byte Level { get; init; }
 
@@ -180,9 +189,7 @@ public sealed record CommandSpec
     /// <summary>ACL categories without the @: "read", "string", "fast".</summary>
     public IReadOnlyList<string> Categories { get; init; } = [];
 
-    /// <summary>
-    /// COMMAND DOCS: what it does, what it promises in a cluster, since which Redis version, cost, group.
-    /// </summary>
+    /// <summary>The description for COMMAND DOCS: what the command does, and what it guarantees in a cluster.</summary>
     public required string Summary { get; init; }
 
     public string Since { get; init; } = "1.0.0";
@@ -205,22 +212,27 @@ public sealed record CommandSpec
 
     public ReadHandler? OnRead { get; init; }
 
-    /// <summary>The handler of <see cref="CommandKind.Write"/> and <see cref="CommandKind.ReadModifyWrite"/>. It may be
-    /// called again with a later stamp when another write won, so it must not remember anything.</summary>
+    /// <summary>
+    /// The handler of <see cref="CommandKind.Write"/> and <see cref="CommandKind.ReadModifyWrite"/>. It must keep no
+    /// state, because it is called again with a later timestamp if another write wins.
+    /// </summary>
     public WriteHandler? OnWrite { get; init; }
 
-    /// <summary>Its steps. As a unit they run on rows that are held for it.</summary>
+    /// <summary>
+    /// Creates the plan that splits the command into requests. In a transaction, those requests run on the
+    /// transaction's rows.
+    /// </summary>
     public Func<CommandPlan>? MakePlan { get; init; }
 
     /// <summary>Replaces <see cref="MakePlan"/> for a command that never runs outside a transaction.</summary>
     internal TransactionHandler? OnTransaction { get; init; }
 
     /// <summary>
-    /// What replicas do for it, when its plan gathers from all partitions (<c>ScatterGatherQuery</c>).
+    /// Creates the task that each shard runs if the command queries all partitions (<c>ScatterGatherQuery</c>).
     /// </summary>
     internal Func<ShardJob>? MakeJob { get; init; }
 
-    /// <summary>Whether a call changes several keys as one, or none of them. Null: none does.</summary>
+    /// <summary>Whether a call must change several keys atomically. Null means that no call does.</summary>
     public Func<CommandBuffer, bool>? IsTransaction { get; init; }
 
     /// <summary>
@@ -238,12 +250,13 @@ public sealed record CommandSpec
 
     public bool IsScript => Script is not null;
 
-    /// <summary>What it waits for when there is nothing for it.</summary>
+    /// <summary>Describes what a blocking command waits for. Null for other commands.</summary>
     internal Blocking? Blocking { get; init; }
 
     /// <summary>
-    /// For a command of a connection; within a unit only the steps run. At levels of one data centre there are no
-    /// transactions, unless the policy refuses them (siblings) or raises their level (active-active).
+    /// Creates the plan for a command that a client sends outside a transaction. At consistency levels local to one
+    /// data center, a multi-key command does not become a transaction, unless the conflict policy must refuse it
+    /// (siblings) or raises its level (active-active).
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
@@ -298,11 +311,14 @@ public sealed record CommandSpec
 
     public bool IsWrite => Has(CommandFlags.Write);
 
-    /// <summary>The audit tells of each call: it administers, or changes all keys at once.</summary>
+    /// <summary>
+    /// Whether every call goes to the audit log, because the command is administrative or changes all keys at once.
+    /// </summary>
     public bool IsAudited => Has(CommandFlags.Admin) || Has(CommandTraits.Audited);
 
     /// <summary>
-    /// Redis sends it to its replicas: a change of keys, or a message. Scripts are judged by themselves.
+    /// Whether Redis would propagate the command to its replicas, because it writes keys or publishes a message.
+    /// Scripts are classified separately.
     /// </summary>
     public bool IsForReplicas => IsWrite || Has(CommandTraits.Propagated);
 

@@ -41,13 +41,13 @@ public sealed class CommandTable
 
     internal IChangeFormat? ChangeFormat { get; }
 
-    /// <summary>In order of name, internal ones included.</summary>
+    /// <summary>All commands, including the internal ones, sorted by name.</summary>
     public IReadOnlyList<CommandSpec> All { get; }
 
-    /// <summary>What clients can call, each container in front of its subcommands.</summary>
+    /// <summary>The commands that clients can call, each followed by its subcommands.</summary>
     public IReadOnlyList<CommandSpec> Public { get; }
 
-    /// <summary>Commands and subcommands.</summary>
+    /// <summary>The number of commands and subcommands.</summary>
     public int Count { get; private set; }
 
     public CommandSpec? Find(string name) => _byName.GetValueOrDefault(name);
@@ -66,7 +66,7 @@ public sealed class CommandTable
         return _lookup.TryGetValue(lower[..name.Length], out CommandSpec? spec) ? spec : null;
     }
 
-    /// <summary>A command or "container|sub"; null when clients cannot call it.</summary>
+    /// <summary>Finds a command or a "container|sub" name. Returns null if it is unknown or internal.</summary>
     public CommandSpec? FindPublic(ReadOnlySpan<byte> name)
     {
         int bar = name.IndexOf((byte)'|');
@@ -77,7 +77,7 @@ public sealed class CommandTable
     }
 
     /// <summary>
-    /// The command or subcommand that begins at a place among the arguments; null when clients cannot call it.
+    /// Finds the command or subcommand that begins at an argument index. Returns null if it is unknown or internal.
     /// </summary>
     public CommandSpec? FindCalled(CommandBuffer arguments, int from) =>
         Find(arguments[from]) is not { } spec || spec.Has(CommandFlags.Internal) ? null

@@ -9,10 +9,10 @@ internal enum CommandTraits
 {
     None = 0,
 
-    /// <summary>Every call goes to the audit log, although this is no administrative command: FLUSHALL.</summary>
+    /// <summary>Every call goes to the audit log, although the command is not administrative: FLUSHALL.</summary>
     Audited = 1 << 0,
 
-    /// <summary>Redis sends it to replicas although it is no write, so CLIENT PAUSE WRITE holds it: PUBLISH.</summary>
+    /// <summary>Redis propagates it although it is not a write, so CLIENT PAUSE WRITE delays it: PUBLISH.</summary>
     Propagated = 1 << 1,
 
     /// <summary>Replies with a string value and nothing else, so the engine may build the reply: GET.</summary>
@@ -54,7 +54,10 @@ internal enum CommandTraits
     /// <summary>Decides itself whether its reply is sent: CLIENT REPLY.</summary>
     SetsReplyMode = 1 << 14,
 
-    /// <summary>Splits MULTI … EXEC as FLUSHDB does, although it has no write flag: SCRIPT FLUSH.</summary>
+    /// <summary>
+    /// Cannot commit atomically with other commands, so it splits MULTI … EXEC as FLUSHDB does, although it has no
+    /// write flag: SCRIPT FLUSH.
+    /// </summary>
     SplitsTransaction = 1 << 15,
 
     /// <summary>Is a transaction at QUORUM and above, and runs key by key at lower levels: MSET and MGET.</summary>
@@ -72,7 +75,7 @@ internal enum CommandTraits
     /// <summary>Makes the connection queue the commands that follow: MULTI.</summary>
     OpensTransaction = 1 << 20,
 
-    /// <summary>At a local level, merges with the increments of other data centers: INCR.</summary>
+    /// <summary>At a local consistency level, merges with the increments of other data centers: INCR.</summary>
     AddsToTotal = 1 << 21,
 
     /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>

@@ -22,7 +22,10 @@ internal enum ErrorKind
 /// </summary>
 internal static class ErrorKinds
 {
-    /// <summary>The reply to a lock request between nodes. Clients get <see cref="KeyLockedForClients"/>.</summary>
+    /// <summary>
+    /// The reply between nodes when another transaction ("unit of commands") has locked a key. Clients get
+    /// <see cref="KeyLockedForClients"/>.
+    /// </summary>
     public const string KeyLocked = "BUSY another unit of commands holds the key";
 
     public const string KeyLockedForClients =

@@ -10,14 +10,14 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal static class FullValueLimit
 {
-    /// <summary>Or as much as a record holds, where that is more.</summary>
+    /// <summary>The default limit. The maximum record size applies instead if it is larger.</summary>
     public const int BytesMax = 64 << 20;
 
     /// <summary>The length of a value. Unlike <see cref="RowView.ValueLength"/>, it is exact at any size.</summary>
     public static long BytesOf(in RowView row) =>
         row.Large is LargeRow large ? large.Header.Length + large.ContentLength : row.ValueLength;
 
-    /// <summary>False, with the error written: it is too long for that.</summary>
+    /// <summary>Checks a row against the limit. Writes an error reply and returns false if it is too large.</summary>
     public static bool Fits(in RowView row, ByteWriter reply)
     {
         if (row.Large is not LargeRow large || large.Length <= large.WholeBytesMax)

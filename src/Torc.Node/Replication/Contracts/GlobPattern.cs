@@ -16,7 +16,9 @@ namespace Torc.Node.Replication.Contracts;
 /// </remarks>
 internal sealed class GlobPattern
 {
-    /// <summary>The limit on elements between two stars. A search costs one step per text byte for each 64.</summary>
+    /// <summary>
+    /// The limit on elements between two stars. A search costs one step per text byte for every 64 elements.
+    /// </summary>
     public const int SearchElementsMax = 16_384;
 
     /// <summary>A longer class is turned into a bitmap, so that testing a byte does not read the class again.</summary>

@@ -45,7 +45,7 @@ internal static class HexadecimalDouble
             long digit = character <= '9' ? character - '0' : (character | 0x20) - 'a' + 10;
             bool fits = mantissa <= long.MaxValue >> DigitBits;
 
-            // A digit that does not fit matters only for rounding, which the lowest bit decides as well.
+            // A digit that does not fit affects only rounding, so fold it into the lowest (sticky) bit.
             mantissa = fits ? (mantissa << DigitBits) | digit : mantissa | Math.Min(digit, 1);
             shift += (fits ? 0 : DigitBits) - (isFraction ? DigitBits : 0);
         }

@@ -2,7 +2,9 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Replication.Contracts;
 
-/// <summary>Receives a RESP2 reply, which is valid during the call, in a later turn of the calling shard.</summary>
+/// <summary>
+/// Receives a RESP2 reply on the shard that started the command. The reply is valid only during the call.
+/// </summary>
 internal delegate void BackgroundReply(ReadOnlySpan<byte> reply);
 
 /// <summary>
@@ -21,7 +23,9 @@ internal interface IBackgroundCommands
     /// <summary>Runs a copy of a routed write as a transaction, with its level, protocol and request ID.</summary>
     void RunAsTransaction(Request write, BackgroundReply onReply);
 
-    /// <summary>Called at the end of a turn. Returns false if there was nothing to do.</summary>
+    /// <summary>
+    /// Continues the commands after the shard has handled a batch of inputs. Returns false if there was nothing to do.
+    /// </summary>
     bool Advance();
 
     /// <summary>Handles a <see cref="PeerMessageKind.BackgroundReply"/> from this node.</summary>

@@ -7,19 +7,20 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal interface IRequestOwner
 {
-    /// <summary>The answer; the operation that gives it is still at work.</summary>
+    /// <summary>Receives the reply. The operation that produced it is still on the call stack.</summary>
     void OnEnded(Request request, ReadOnlySpan<byte> reply);
 }
 
 /// <summary>
-/// A part of the shard that has to hear when a request of this node is answered: others wait for that.
+/// A component of the shard that is notified when a local request is answered, because other requests are waiting for
+/// that reply.
 /// </summary>
 internal interface IReplyListener
 {
-    /// <param name="request">Its operation is still at work.</param>
-    /// <param name="reply">Valid during the call.</param>
+    /// <param name="request">The answered request. Its operation has not ended yet.</param>
+    /// <param name="reply">The reply, which is valid only during the call.</param>
     /// <param name="isReady">
-    /// Another node coordinated it: it tells of no record here, and need not wait for the log.
+    /// Whether the reply can be sent without waiting for the local log, because another node coordinated the request.
     /// </param>
     void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady);
 }

@@ -18,54 +18,64 @@ namespace Torc.Node.Replication.Contracts;
 public static class InternalCommands
 {
     /// <summary>
-    /// <c>torc.count</c>: live keys of one partition of the request's keyspace, as this replica counts them.
-    /// <c>torc.count all</c>: an array, for each keyspace its live keys and how many of them have a deadline.
+    /// <c>torc.count</c> returns this replica's number of live keys in one partition of the request's database.
+    /// <c>torc.count all</c> returns an array with each database's live keys and how many of them have a TTL.
     /// </summary>
     public const string Count = "torc.count";
 
     /// <summary><c>torc.scan from budget [kind [pattern]]</c>: see ScanOperation.</summary>
     public const string Scan = "torc.scan";
 
-    /// <summary><c>torc.flush keyspace-byte</c> in the system keyspace: raises a floor.</summary>
+    /// <summary>
+    /// <c>torc.flush keyspace-byte</c>, in the system keyspace: raises a database's flush watermark, which deletes all
+    /// older rows.
+    /// </summary>
     public const string Flush = "torc.flush";
 
     /// <summary><c>torc.expire key</c>: deletes the key if it is expired.</summary>
     public const string Expire = "torc.expire";
 
     /// <summary>
-    /// <c>torc.row key [bytes]</c>: the live row's [kind, value, deadline in ms, stamp, actor] as strings, or null:
-    /// what RENAME and COPY move. A row in parts of more than so many bytes is answered as its stub.
+    /// <c>torc.row key [bytes]</c>: returns [kind, value, expiry time in ms, timestamp, writer ID] as strings, or null
+    /// if the key is missing. RENAME and COPY use it. A chunked row that is larger than <c>bytes</c> is returned as its
+    /// manifest.
     /// </summary>
     public const string Row = "torc.row";
 
-    /// <summary>Added to a kind in <see cref="Row"/> and <see cref="Put"/>: the value is a stub.</summary>
+    /// <summary>
+    /// Added to the kind in <see cref="Row"/> and <see cref="Put"/> if the value is a chunk manifest.
+    /// </summary>
     public const int ManifestKind = 0x100;
 
     /// <summary>
-    /// <c>torc.head key [absence]</c>: the same with an empty value, for WATCH. With the option, the reply for a
-    /// missing key is its <see cref="Absence"/> as a string.
+    /// <c>torc.head key [absence]</c>: like <see cref="Row"/> without the value, for WATCH. With the option, the reply
+    /// for a missing key is its encoded <see cref="Absence"/>.
     /// </summary>
     public const string Head = "torc.head";
 
     /// <summary>
-    /// <c>torc.remove key stamp actor</c>: deletes the key if it still holds the row of that version; 1 when it did.
+    /// <c>torc.remove key timestamp writer</c>: deletes the key if its row still has that version, and returns 1 if so.
     /// </summary>
     public const string Remove = "torc.remove";
 
     /// <summary>
-    /// <c>torc.store key kind value deadline [NX]</c>: the key holds this collection from now on. Null when it is to be
-    /// new and is not.
+    /// <c>torc.store key kind value expiry [NX]</c>: replaces the key's value with a collection. With NX, returns null
+    /// if the key exists.
     /// </summary>
     public const string Put = "torc.store";
 
-    /// <summary><c>torc.set</c>: SET for a value that moves here, of which its command tells subscribers.</summary>
+    /// <summary>
+    /// <c>torc.set</c>: SET for the destination of a command such as RENAME, which publishes its own keyspace
+    /// notification.
+    /// </summary>
     public const string Set = "torc.set";
 
     /// <summary><c>torc.setlong key manifest [options of SET]</c>: SET for a value whose chunks are stored.</summary>
     public const string SetLong = "torc.setlong";
 
     /// <summary>
-    /// <c>torc.tick [ms]</c>: a plan looks again with the next tick of this node, or with the first after so long.
+    /// <c>torc.tick [ms]</c>: pauses a plan until this node's next timer tick, or until the first tick after the given
+    /// delay.
     /// </summary>
     public const string Tick = "torc.tick";
 
@@ -74,11 +84,18 @@ public static class InternalCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        new() { Name = Tick, Arity = -1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Is answered with the next tick." },
+        new()
+        {
+            Name = Tick,
+            Arity = -1,
+            Kind = CommandKind.Tick,
+            Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Summary = "Replies at the next tick."
+        },
         new()
         {
             Name = Yield, Arity = 1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
-            Summary = "Is answered in the shard's next turn.",
+            Summary = "Replies after other work has run.",
         },
         ChunkCommand.Spec,
         OrderCommand.Spec,
@@ -107,7 +124,7 @@ public static class InternalCommands
         new()
         {
             Name = Row, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
-            Keys = KeyPositions.One, Summary = "A live row with its deadline and version.", OnRead = OnRow,
+            Keys = KeyPositions.One, Summary = "A live row with its expiry time and version.", OnRead = OnRow,
         },
         new()
         {
@@ -124,11 +141,11 @@ public static class InternalCommands
         {
             Name = Put, Arity = -5, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
             Event = "new",
-            Keys = KeyPositions.One, Summary = "Gives a key another collection.", OnWrite = OnPut,
+            Keys = KeyPositions.One, Summary = "Replaces a key's value with a collection.", OnWrite = OnPut,
         },
     ];
 
-    /// <summary>A request that gives its key another value, whatever it holds.</summary>
+    /// <summary>Whether a request overwrites its key unconditionally.</summary>
     internal static bool Replaces(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
 
     private static void OnPut(ref WriteContext context)
@@ -162,7 +179,7 @@ public static class InternalCommands
         context.Reply.Integer(expired ? 1 : 0);
     }
 
-    /// <summary>Answers a row as <see cref="Row"/> tells it.</summary>
+    /// <summary>Writes a row in the reply format of <see cref="Row"/>.</summary>
     public static void OnRow(in ReadContext context)
     {
         if (!context.IsLive)
@@ -170,7 +187,9 @@ public static class InternalCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
-        bool isStub = context.Row.IsChunked && context.Request is { Spec.Name: Row, Arguments: { Count: 3 } arguments } && context.Row.Length > ArgumentText.Integer(arguments[2]);
+        bool isStub = context.Row.IsChunked
+            && context.Request is { Spec.Name: Row, Arguments: { Count: 3 } arguments }
+            && context.Row.Length > ArgumentText.Integer(arguments[2]);
         if (context.Request.Spec.Name != Head && !isStub && !FullValueLimit.Fits(context.Row, context.Reply))
             return;
         context.Reply.ArrayHeader(5);
@@ -184,7 +203,10 @@ public static class InternalCommands
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));
     }
 
-    /// <summary>WATCH gets this version in place of the value. Earlier releases neither send nor read it.</summary>
+    /// <summary>
+    /// Writes the version of the row's last real change, which WATCH gets in place of the value. Earlier releases
+    /// neither send nor read it.
+    /// </summary>
     private static void WriteLastChange(in ReadContext context)
     {
         Span<byte> version = stackalloc byte[VersionCodec.Bytes];

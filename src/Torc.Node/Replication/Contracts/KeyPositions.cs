@@ -29,10 +29,10 @@ public readonly record struct KeyPositions(
 
     public bool IsNone => First == 0 && CountAt == 0 && Word is null;
 
-    /// <summary>The place of the first key; 0 when there is none.</summary>
+    /// <summary>Returns the index of the first key, or 0 if there is none.</summary>
     public int FirstIn(CommandBuffer arguments) => First > 0 ? First : FindFirst(arguments);
 
-    /// <summary>The keys' places among the arguments of a command that begins at <paramref name="from"/>.</summary>
+    /// <summary>Enumerates the key indexes of a command that begins at argument <paramref name="from"/>.</summary>
     public Places Of(CommandBuffer arguments, int from = 0) => new(this, arguments, from);
 
     /// <summary>The number of arguments that are keys.</summary>
@@ -98,7 +98,7 @@ public readonly record struct KeyPositions(
         {
             int at = from + 1;
             while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Word))
-                at += arguments[at].Is("GROUP"u8) ? 3 : 1; // a group or a consumer may be named as the word
+                at += arguments[at].Is("GROUP"u8) ? 3 : 1; // skip names, which may equal the keyword
             int first = at + 1;
             return (first, first + ((arguments.Count - first) / 2) - 1, 1);
         }

@@ -3,12 +3,10 @@ namespace Torc.Node.Replication.Contracts;
 /// <summary>The flags of Redis key specifications ("RW", "access"), which COMMAND reports and ACLs check.</summary>
 internal static class KeySpecFlags
 {
-    /// <summary>Begins the use of keys whose names come from elsewhere than the arguments.</summary>
+    /// <summary>Prefixes the flags of keys that have no fixed position among the arguments.</summary>
     public const char UnknownPlace = '?';
 
-    /// <summary>
-    /// What happens to the key with this place among the keys of a command, in the words of Redis' key specifications.
-    /// </summary>
+    /// <summary>Returns the flags that a command declares for its key with the given index.</summary>
     public static string[] Declared(CommandSpec spec, int place = 0)
     {
         if (spec.KeyUses.Count > 0)
@@ -19,7 +17,8 @@ internal static class KeySpecFlags
     }
 
     /// <summary>
-    /// The same for a key that a call has. One that an option names, as the destination of SORT, is described last.
+    /// Returns the flags for a key of an actual call. A key that an option names, such as the destination of SORT, uses
+    /// the last declared entry.
     /// </summary>
     public static string[] OfKey(CommandSpec spec, int place) =>
         Declared(spec, place) is [not [UnknownPlace], ..] flags ? flags : Declared(spec, int.MaxValue)[1..];

@@ -36,13 +36,14 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     public bool IsLive { readonly get; private set; }
 
     /// <summary>
-    /// Seconds since this node last answered a command that used the key; null: not since it was written. Told to
-    /// commands that are <see cref="CommandFlags.Passive"/>.
+    /// The seconds since a command on this node last used the key, or null if none has since the key was written. Set
+    /// only for <see cref="CommandFlags.Passive"/> commands.
     /// </summary>
     public long? UnusedSeconds { readonly get; internal set; }
 
     /// <summary>
-    /// About how often the key was used lately; null unless keys are evicted by that. Told to the same commands.
+    /// The key's approximate access frequency, or null unless the eviction policy is LFU. Set only for passive
+    /// commands.
     /// </summary>
     public int? Uses { readonly get; internal set; }
 
@@ -66,8 +67,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     internal ref RowView Found => ref _row;
 
     /// <summary>
-    /// The elements of the collection that the key holds, none when it is not there. False, with the error written: the
-    /// key holds another kind.
+    /// Opens a reader on the key's collection, which is empty if the key is missing. Writes a WRONGTYPE error and
+    /// returns false if the key has another type.
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementReader elements)
     {
@@ -79,7 +80,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>
-    /// The same for a command that looks at elements in any order; <see cref="ElementTable.Dispose"/> has to follow.
+    /// Opens the key's collection for random access. The caller must call <see cref="ElementTable.Dispose"/>.
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
@@ -89,7 +90,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>
-    /// The same for a command that looks at elements by name or by rank: of a large row it does not see the others.
+    /// Opens the key's collection for lookups by name or rank. In a large row, only the requested elements are visible.
     /// </summary>
     public readonly bool TryPartialElements(RowKind kind, out ElementTable elements)
     {
@@ -100,7 +101,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>
-    /// Runs the command's handler. Returns a fault, and writes no reply, if it has to run again later.
+    /// Runs the command's handler. If a page must first be read from disk, returns the page fault and writes no reply.
     /// </summary>
     internal readonly PageFaultException? Run(in PageFaults faults)
     {
@@ -125,6 +126,6 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
         }
     }
 
-    /// <summary>The row is there.</summary>
+    /// <summary>Sets <see cref="IsLive"/> after the row has been filled in.</summary>
     internal void EvaluateLiveness() => IsLive = _row.IsLive(Now.WallMs);
 }

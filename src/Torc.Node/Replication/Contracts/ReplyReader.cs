@@ -10,7 +10,7 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
 {
     private ReadOnlySpan<byte> _rest = reply;
 
-    /// <summary>What has not been read.</summary>
+    /// <summary>The unread bytes.</summary>
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
     public static bool IsError(ReadOnlySpan<byte> reply) => reply[0] == (byte)'-';

@@ -72,7 +72,7 @@ public sealed class Request
 
     /// <summary>
     /// The kind that selects the coordinator. A linearizable read goes to the node that writes the key, because that
-    /// node knows which version is chosen.
+    /// node knows which version Paxos has chosen.
     /// </summary>
     internal CommandKind RoutedKind => IsLinearizable && Kind == CommandKind.Read ? CommandKind.ReadModifyWrite : Kind;
 
@@ -114,7 +114,9 @@ public sealed class Request
     /// <summary>The client does not want the reply.</summary>
     internal bool IsMuted { get; set; }
 
-    /// <summary>A shard has found that a feed covers this write, whatever map the session has.</summary>
+    /// <summary>
+    /// A shard has found that a change feed captures this write, even if the session's cluster map does not show that.
+    /// </summary>
     internal bool NeedsTransaction { get; set; }
 
     internal PlanContext? Plan { get; set; }
@@ -157,7 +159,7 @@ public sealed class Request
     /// <summary>See <see cref="AttemptState.InProgressNumber"/>.</summary>
     internal ulong InProgressNumber => _hasAttempt ? _attempt!.InProgressNumber : 0;
 
-    /// <summary>Work that a paused plan wants done outside of any turn before this request is answered.</summary>
+    /// <summary>Work that a paused plan runs outside the shard's lock before this request is answered.</summary>
     internal Action? BackgroundWork { get; set; }
 
     /// <summary>See <see cref="AttemptState.MayBeApplied"/>.</summary>
@@ -228,8 +230,8 @@ public sealed class Request
     public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush or CommandKind.ShardTask;
 
     /// <summary>
-    /// Whether the request is ordered with its connection's other requests for the key. Lock requests are not, because
-    /// a lock can last long, and the request that releases it must not wait behind it.
+    /// Whether the request is ordered with its connection's other requests for the key. A transaction's lock requests
+    /// are not, because a lock can last a long time, and the request that releases it must not wait behind it.
     /// </summary>
     internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Lock or CommandKind.Tick or CommandKind.Chunk);
 

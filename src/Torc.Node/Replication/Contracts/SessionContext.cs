@@ -14,7 +14,7 @@ public readonly ref struct SessionContext(Session session, Request request, Inst
 
     public Request Request { get; } = request;
 
-    /// <summary>With the time that most nodes agree on.</summary>
+    /// <summary>The current time, with the wall clock corrected to agree with the majority of the nodes.</summary>
     public Instant Now { get; } = session.View.Clock.Correct(now);
 
     public ByteWriter Reply { get; } = reply;
@@ -23,12 +23,12 @@ public readonly ref struct SessionContext(Session session, Request request, Inst
 
     public CommandTable Table => Session.Node.Commands;
 
-    /// <summary>Who is in the cluster and who is up, as this node sees it now.</summary>
+    /// <summary>This node's current view of the members and their health.</summary>
     public ClusterView View => Session.View;
 
-    /// <summary>What became of requests to change the cluster that were made on this node.</summary>
+    /// <summary>The outcomes of the cluster changes that were requested on this node.</summary>
     public IReadOnlyList<ClusterRequestReport> ChangeRequests => Session.Node.Control.Requests;
 
-    /// <summary>What the process around the node knows: clients, configuration, memory, process id.</summary>
+    /// <summary>The hosting process, with its clients, configuration and memory statistics.</summary>
     public INodeHost Host => Session.Host;
 }

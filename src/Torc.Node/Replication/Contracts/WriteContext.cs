@@ -20,16 +20,18 @@ namespace Torc.Node.Replication.Contracts;
 /// as a delta. A handler that changes nothing only replies.
 /// </summary>
 /// <remarks>
-/// Every route creates a context, fills in <see cref="Found"/> and calls <see cref="Run"/>. The row is not an argument,
-/// so that storage can read it straight into the context. The handler of a <see cref="CommandKind.Write"/> must not
-/// depend on the row, because only the local replica was read.
+/// Every write path creates a context, fills in <see cref="Found"/> and calls <see cref="Run"/>. The row is not an
+/// argument, so that storage can read it straight into the context. The handler of a <see cref="CommandKind.Write"/>
+/// must not depend on the row, because only the local replica was read.
 /// </remarks>
 public ref struct WriteContext
 {
-    /// <summary>As in Redis.</summary>
+    /// <summary>The maximum length of a string, as in Redis.</summary>
     private const int LongestString = 512 << 20;
 
-    /// <summary>Zeros in front of what is written are left out when they are above this part of a record.</summary>
+    /// <summary>
+    /// The zero padding before a written range is not stored if it exceeds 1/N of the maximum record size.
+    /// </summary>
     private const int GapOneIn = 4;
 
     private readonly ByteWriter _delta;
@@ -56,7 +58,7 @@ public ref struct WriteContext
 
     public bool IsLive { readonly get; private set; }
 
-    /// <summary>A longer value is sure to be refused by the store: checked before one is built.</summary>
+    /// <summary>The store refuses longer values, so a handler can check this limit before it builds one.</summary>
     public readonly int ValueBytesMax => _shard.RecordBytesMax;
 
     /// <summary>The options of the node that runs the handler.</summary>
@@ -69,27 +71,27 @@ public ref struct WriteContext
     /// <summary>The size limit of this key's collection, unless it is paged.</summary>
     internal readonly int RowBytesMax => _shard.Chunks.BytesMaxOf(Request.Key);
 
-    /// <summary>Null: the change may not be the stub of a row in parts.</summary>
+    /// <summary>The shard's chunked rows, or null if this write may not produce a chunk manifest.</summary>
     internal readonly ChunkedRows? Chunks => _mode is WriteMode.OnlyReplica or WriteMode.FullRow ? _shard.Chunks : null;
 
     /// <summary>How long <see cref="UpdateRange"/> may make the string.</summary>
-    public readonly int StringBytesMax => Math.Min(LongestString, Chunks?.BytesMaxOf(Request.Key) ?? Math.Max(ValueBytesMax, IsLive && Row.Large is not null ? Row.ValueLength + (ValueBytesMax / 2) : 0));
+    public readonly int StringBytesMax => Math.Min(
+        LongestString,
+        Chunks?.BytesMaxOf(Request.Key)
+        ?? Math.Max(ValueBytesMax, IsLive && Row.Large is not null ? Row.ValueLength + (ValueBytesMax / 2) : 0));
 
     public bool Changed { readonly get; private set; }
 
     /// <summary>The change depends on the value that was read: running it twice would apply it twice.</summary>
     public bool IsRelative { readonly get; private set; }
 
-    /// <summary>The command answers what the key held: that counts as a look-up, as a read does.</summary>
+    /// <summary>The command returns the key's old value, so it counts as a keyspace hit or miss.</summary>
     public bool IsLookUp { readonly get; set; }
 
     /// <summary>The change only updates times or counters, so INFO does not count it, as in Redis.</summary>
     internal bool IsBookkeeping { readonly get; set; }
 
-    /// <summary>
-    /// What keyspace notifications call the change, where the command alone does not tell; 0: what they call the
-    /// command's.
-    /// </summary>
+    /// <summary>The keyspace notification for the write, or 0 for the command's default notification.</summary>
     internal byte Event { readonly get; set; }
 
     /// <summary>A second notification that follows <see cref="Event"/>, or 0.</summary>
@@ -104,22 +106,23 @@ public ref struct WriteContext
     /// <summary>The command gave an expiry time with the value, so an <c>expire</c> notification follows.</summary>
     internal bool SetsExpiry { readonly get; set; }
 
-    /// <summary>A change writes all of the row anew, and not only what differs.</summary>
+    /// <summary>Whether the write must contain the entire row, rather than only the difference.</summary>
     public readonly bool WritesFullRow => _mode is WriteMode.FullRow or WriteMode.Transaction;
 
     /// <summary>
-    /// The change of a large row may be an <see cref="Edit"/>. Otherwise such a row is put together, and written anew
-    /// like any other.
+    /// Whether a large row may be changed by an <see cref="Edit"/>. Otherwise it is assembled and rewritten like any
+    /// other row.
     /// </summary>
     public readonly bool AllowsEdits => _mode != WriteMode.Delta;
 
     /// <summary>
-    /// Not 0: other coordinators may count at the same time, and are not asked. So a number gets what is added, and not
-    /// the sum (<see cref="Totals"/>).
+    /// Nonzero if other coordinators may increment the key concurrently. A counter then adds the increment to this
+    /// node's own total instead of storing the sum (<see cref="Totals"/>). The value is the lowest timestamp at which a
+    /// new counter may begin, just above the tombstone GC watermark.
     /// </summary>
     public ulong CountsAbove { get; init; }
 
-    /// <summary>The change, when it is one of some elements of a large row.</summary>
+    /// <summary>The write, if it changes only some elements of a large row.</summary>
     public LargeEdit? Edit { readonly get; private set; }
 
     /// <summary>The greatest version in the delta.</summary>
@@ -131,7 +134,10 @@ public ref struct WriteContext
     /// <summary>In a transaction, <see cref="Stamp"/> is provisional, and unique only together with this.</summary>
     internal ulong StampSalt { readonly get; set; }
 
-    /// <summary>The row looks missing, but has an expired value that the key's feeds have not been told of.</summary>
+    /// <summary>
+    /// The row appears to be missing, but has an expired value that has not been reported to the key's change feeds
+    /// yet.
+    /// </summary>
     internal bool HidesExpiredValue { readonly get; set; }
 
     public readonly CommandBuffer Arguments => Request.Arguments;
@@ -186,7 +192,7 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// Replaces what the key holds by a value of any kind, whose bytes are to be written behind what the buffer has.
+    /// Replaces the key's value with a value of any type. The caller appends the value to the returned buffer.
     /// </summary>
     public ByteWriter SetValue(RowKind kind, long deadlineMs)
     {
@@ -196,7 +202,7 @@ public ref struct WriteContext
         return _delta;
     }
 
-    /// <summary>The same for a string with attributes.</summary>
+    /// <summary>Like <see cref="SetValue"/>, for a string with memcached attributes.</summary>
     internal ByteWriter SetItem(ItemAttributes attributes, long deadlineMs, bool isRelative)
     {
         Check.That(!Changed);
@@ -205,7 +211,7 @@ public ref struct WriteContext
         return _delta;
     }
 
-    /// <summary>The change is a row of this version, whose bytes are to be written into the buffer.</summary>
+    /// <summary>Writes a raw row of the given version. The caller encodes the row into the returned buffer.</summary>
     internal ByteWriter SetRow(Version version)
     {
         Check.That(!Changed);
@@ -213,7 +219,7 @@ public ref struct WriteContext
         return _delta;
     }
 
-    /// <summary>The same for a value in parts, which the copies have or can fetch.</summary>
+    /// <summary>Replaces the key's value with a chunked value, whose chunks the replicas have or can fetch.</summary>
     internal void SetManifest(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> stub)
     {
         Check.That(!Changed);
@@ -221,7 +227,7 @@ public ref struct WriteContext
         Changed = true;
     }
 
-    /// <summary>Another value for a live key, whose deadline stays; or a new key.</summary>
+    /// <summary>Like <see cref="SetValue"/>, but an existing key keeps its expiry time.</summary>
     public ByteWriter UpdateValue(RowKind kind)
     {
         IsRelative = true;
@@ -229,7 +235,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// APPEND, INCR, SET KEEPTTL on a live string: a new value, expiry untouched. On a key that is not live: as SET.
+    /// Stores a new string and keeps the expiry time, as APPEND, INCR and SET KEEPTTL do. On a missing key it acts like
+    /// SET.
     /// </summary>
     public void UpdateString(scoped ReadOnlySpan<byte> value)
     {
@@ -242,7 +249,8 @@ public ref struct WriteContext
         Check.That(!Changed);
         if (Row.HasTotals)
         {
-            // All of the row, and marked as made on top of what was there: an increment in it is not to be made again.
+            // Write the full row, and mark it as derived from the old row, so that the increments that it includes are
+            // not applied again.
             using var made = new ByteWriter();
             RowWriter.String(made, _stamp, value, Row.DeadlineMs);
             bool isRow = RowView.TryDecode(_stamp, made.Written, out RowView whole);
@@ -264,7 +272,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// SETRANGE, SETBIT, APPEND: some bytes of a string, or of a new one. Zeros fill what is missing in front of them.
+    /// Overwrites a byte range of a string, as SETRANGE, SETBIT and APPEND do. A missing or shorter string is padded
+    /// with zeros.
     /// </summary>
     public void UpdateRange(int offset, scoped ReadOnlySpan<byte> part)
     {
@@ -274,7 +283,7 @@ public ref struct WriteContext
             (DeltaVersion, Changed, IsRelative) = (_stamp, true, true);
             return;
         }
-        // A journal may not take so much.
+        // A large range may not fit in the row's journal of edits, so rewrite the string if it fits in a record.
         bool isWrittenAnew = part.Length > ValueBytesMax / GapOneIn && Math.Max(Row.ValueLength, offset + part.Length) < ValueBytesMax - ChunkedRows.HeadBytes;
         if (!isWrittenAnew && TryLarge(RowKind.String, out LargeRow? large))
         {
@@ -289,13 +298,13 @@ public ref struct WriteContext
         bytes[old.Length..].Clear();
         part.CopyTo(bytes[offset..]);
         IsRelative = true;
-        if (AllowsEdits) // of a row that one write made
+        if (AllowsEdits) // later edits need a row that consists of a single write
             SetString(bytes, IsLive ? Row.DeadlineMs : 0);
         else
             UpdateString(bytes);
     }
 
-    /// <summary>INCR and its kin: the number that the key holds, and what was added.</summary>
+    /// <summary>Stores the result of INCR or a similar command, given both the new value and the increment.</summary>
     public void UpdateNumber(scoped ReadOnlySpan<byte> sum, scoped ReadOnlySpan<byte> increment)
     {
         if (CountsAbove == 0)
@@ -309,8 +318,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// The packed elements of the collection that the key holds, none when it is not there. False, with the error
-    /// written: the key holds another kind.
+    /// Gets the packed elements of the key's collection, which are empty if the key is missing. Writes an error and
+    /// returns false if the key has another type or is too large.
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ReadOnlySpan<byte> packed)
     {
@@ -328,7 +337,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// The same, to be changed; <see cref="Store"/> or <see cref="ElementTable.Dispose"/> has to follow.
+    /// Opens the key's collection for modification. The caller must call <see cref="Store"/> or
+    /// <see cref="ElementTable.Dispose"/>.
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
@@ -338,7 +348,7 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// The same for a command that looks at elements by name or by rank: of a large row it does not see the others.
+    /// Opens the key's collection for access by name or rank. In a large row, only the requested elements are visible.
     /// </summary>
     public readonly bool TryPartialElements(RowKind kind, out ElementTable elements)
     {
@@ -348,16 +358,14 @@ public ref struct WriteContext
         return true;
     }
 
-    /// <summary>The row that the key holds, if it is a large one that may be changed by an edit.</summary>
+    /// <summary>Gets the key's row if it is a large row of this type that may be changed by an edit.</summary>
     public readonly bool TryLarge(RowKind kind, [NotNullWhen(true)] out LargeRow? large)
     {
         large = AllowsEdits && IsLive && _row.Kind == kind ? _row.Large as LargeRow : null;
         return large is not null;
     }
 
-    /// <summary>
-    /// Elements of a large row in a range of ranks give way to others. Its last one takes the key with it.
-    /// </summary>
+    /// <summary>Replaces a range of elements in a large row. Removing the last element deletes the key.</summary>
     public void Replace(LargeRow large, int rank, int removed, scoped ReadOnlySpan<byte> added, int addedCount)
     {
         if (removed == large.Count && addedCount == 0)
@@ -366,9 +374,7 @@ public ref struct WriteContext
             SetEdit(large.Replace(_stamp, Row.DeadlineMs, rank, removed, added, addedCount));
     }
 
-    /// <summary>
-    /// The value is what a <see cref="ValuePatch"/> makes of that of the row, whether or not its time has come.
-    /// </summary>
+    /// <summary>Applies a <see cref="ValuePatch"/> to the row's value, even if the row has expired.</summary>
     public void Patch(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> patch)
     {
         IsRelative = true;
@@ -389,10 +395,12 @@ public ref struct WriteContext
         return element;
     }
 
-    /// <summary>Of a large row only a range of ranks is kept.</summary>
+    /// <summary>Trims a large row to a range of elements.</summary>
     public void RetainRange(LargeRow large, int rank, int count) => SetEdit(large.Keep(_stamp, Row.DeadlineMs, rank, count));
 
-    /// <summary>The collection is these elements now, and ends with its last one. Its deadline stays.</summary>
+    /// <summary>
+    /// Stores the elements and keeps the expiry time, or deletes the key if no element is left. Disposes of the table.
+    /// </summary>
     public void Store(RowKind kind, ref ElementTable elements)
     {
         if (elements.Count > 0 && elements.IsPartial)
@@ -404,7 +412,9 @@ public ref struct WriteContext
         elements.Dispose();
     }
 
-    /// <summary>The same when there was a change; else nothing happened.</summary>
+    /// <summary>
+    /// Calls <see cref="Store"/> if the elements have changed, and otherwise only disposes of the table.
+    /// </summary>
     public void StoreIf(bool changed, RowKind kind, ref ElementTable elements)
     {
         if (changed)
@@ -413,7 +423,7 @@ public ref struct WriteContext
             elements.Dispose();
     }
 
-    /// <summary>Gives a live key another deadline (Unix time in ms; 0: none).</summary>
+    /// <summary>Sets the expiry time of a live key, in Unix milliseconds, or removes it with 0.</summary>
     public void SetDeadline(long deadlineMs)
     {
         Check.That(!Changed && IsLive);
@@ -450,7 +460,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// Makes an expired row a delete of what it holds; stamps nothing (docs/internals/formats/row.md).
+    /// Replaces an expired row with a tombstone for its existing versions, without a new timestamp
+    /// (docs/internals/formats/row.md).
     /// </summary>
     public void CollapseExpired()
     {

@@ -6,7 +6,7 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Contracts;
 
-/// <summary>The form in which a route needs the change that a write handler makes.</summary>
+/// <summary>The form in which a write path needs the change that a write handler makes.</summary>
 internal enum WriteMode
 {
     /// <summary>A delta that merges with concurrent writes on other replicas.</summary>
@@ -18,7 +18,9 @@ internal enum WriteMode
     /// <summary>The entire row or an edit, as Paxos needs it.</summary>
     FullRow,
 
-    /// <summary>The same, on a transaction's private row. The handler may run outside a turn of the shard.</summary>
+    /// <summary>
+    /// Like <see cref="FullRow"/>, on a transaction's private row. The handler may run without the shard's lock.
+    /// </summary>
     Transaction,
 }
 

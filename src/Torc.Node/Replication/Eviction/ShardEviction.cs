@@ -1,5 +1,5 @@
-// Evicts the keys that the store selects, at the end of a turn, when no code is looking at a row.
-// docs/internals/eviction.md explains why this is safe.
+// Evicts the keys that the store selects. It runs at the end of a turn (the shard's handling of one batch of inputs),
+// when no code holds a view of a row. docs/internals/eviction.md explains why this is safe.
 //
 // In a single-node cluster, the key is simply removed. Otherwise the row becomes a delete of the versions that it has,
 // without a new timestamp, as an expired row does. Such a delete cannot cover a write that this replica has missed. It
@@ -29,7 +29,8 @@ public sealed class ShardEviction : IKeyOwner
     internal ShardEviction(Shard shard) => _shard = shard;
 
     /// <summary>
-    /// Memory for this shard's store from the next tick on; 0: that of its options. Any thread may set it.
+    /// The memory limit of this shard's store from the next tick on, or 0 for the limit in the store's options. Any
+    /// thread may set it.
     /// </summary>
     public long BytesMax
     {
@@ -51,21 +52,28 @@ public sealed class ShardEviction : IKeyOwner
         set => Volatile.Write(ref _spareHeapBytes, value);
     }
 
-    /// <summary>What the store used of <see cref="BytesMax"/> when the last turn ended. Read from anywhere.</summary>
+    /// <summary>The store's usage of <see cref="BytesMax"/> at the end of the last turn. Thread-safe.</summary>
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
-    /// <summary>What large rows took of that, which are in the runtime's heap. Read from anywhere.</summary>
+    /// <summary>
+    /// The share of <see cref="UsedBytes"/> for large rows, which are on the managed heap. Thread-safe.
+    /// </summary>
     public long LargeBytes => Volatile.Read(ref _largeBytes);
 
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row)
     {
-        // Totals of a number do not come along with a new deadline, which another data centre may have given it.
-        if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasDeadline || (_needsDeadline && ExpirySweep.MayHaveTotals(_shard, view)))
+        // Treat a counter with per-node totals as having no TTL under a volatile policy. Another data center may have
+        // changed its expiry time, and that write does not carry the totals, so evicting would lose them.
+        if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasDeadline
+            || (_needsDeadline && ExpirySweep.MayHaveTotals(_shard, view)))
             return long.MaxValue;
         return Math.Max(0, view.DeadlineMs - _shard.Now.WallMs);
     }
 
-    /// <summary>An eviction is no transaction, so a change feed could not record it.</summary>
+    /// <summary>
+    /// Exempts the keys and streams of change feeds, because feeds capture only transactions, and so could not record
+    /// an eviction.
+    /// </summary>
     bool IKeyOwner.IsExempt(byte keyspace, ReadOnlySpan<byte> key) => _shard.View.Map?.Feeds is { IsEmpty: false } feeds
         && (feeds.Covers(keyspace, key) || feeds.TryFindStream(keyspace, key, out _, out _));
 
@@ -80,7 +88,8 @@ public sealed class ShardEviction : IKeyOwner
         Version version = RowWriter.Collapsed(_delete, row);
         if (!RowView.TryDecode(version, _delete.Written, out RowView delete))
             throw new InvariantException("the delete of an evicted row does not decode");
-        // Without a tombstone, a restart would write a key of the last transaction again.
+        // A key of the last logged transaction needs a tombstone, or replaying that transaction after a restart would
+        // bring the key back.
         bool forgets = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.Turns.Names(Promises.GateOf(key));
         if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: forgets, _shard.Outbox))
             return false;
@@ -107,7 +116,9 @@ public sealed class ShardEviction : IKeyOwner
         _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? underWayFrom : null;
     }
 
-    /// <summary>Nobody looks at a row now. Writes that waited for memory go on.</summary>
+    /// <summary>
+    /// Evicts keys now that no row views are in use, and resumes the writes that were waiting for memory.
+    /// </summary>
     internal void OnTurnEnded()
     {
         StoreCache cache = _shard.Store.Cache;

@@ -5,8 +5,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
-/// Internal commands that add feed entries which no client's command causes. Like any write of a covered key, they run
-/// as transactions, whether a background session or a step of a plan issues them.
+/// Internal commands that add the change feed entries for expirations and snapshots. Like any write of a key that a
+/// feed covers, they run as transactions, whether a background session or a multi-step command issues them.
 /// </summary>
 internal static class CaptureCommands
 {
@@ -47,7 +47,10 @@ internal static class CaptureCommands
         OnWrite = OnWrite,
     };
 
-    /// <summary>A snapshot removes what has expired too, so that no expiry follows for data that it lacks.</summary>
+    /// <summary>
+    /// Handles both commands. A snapshot removes expired data too, so that the feed never reports the expiry of data
+    /// that the snapshot omitted.
+    /// </summary>
     private static void OnWrite(ref WriteContext context)
     {
         long wallMs = context.Now.WallMs;

@@ -4,13 +4,15 @@ using Torc.Node.Replication.Notifications;
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
-/// A change of a covered key, before it becomes an entry for each feed. A coordinator sends it to a transaction that
-/// holds the key, if only the coordinator has the value.
+/// A change of a key that change feeds cover, before it becomes an entry for each feed. If only the key's coordinator
+/// has the value, it sends this record to the transaction that has locked the key.
 /// <code>
 ///  event u8 | kind u8 | expiry time i64 | feed of a snapshot u64 | old, deleted, new: is present u8 | blob
 /// </code>
 /// </summary>
-/// <param name="Event">A number from <see cref="KeyEvents"/>, or 0 if the enclosing command has to name it.</param>
+/// <param name="Event">
+/// An event number from <see cref="KeyEvents"/>, or 0 if the enclosing command determines the event.
+/// </param>
 /// <param name="Kind">The type of the key afterward.</param>
 /// <param name="DeadlineMs">Its expiry time afterward, or 0.</param>
 /// <param name="SnapshotFeed">The ID of the only feed that gets this as a snapshot, or 0 for a real change.</param>

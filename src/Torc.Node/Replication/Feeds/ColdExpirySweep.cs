@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
-/// Finds the expired keys of feeds in the partitions that <see cref="ExpirySweep"/> skips because they are partly on
-/// disk. Other keys can wait there, because reads see them as expired anyway, but a consumer would never be told.
+/// Finds expired keys that change feeds cover, in the partitions that <see cref="ExpirySweep"/> skips because they are
+/// partly on disk. Other expired keys can stay there, because reads treat them as missing anyway, but a feed's consumer
+/// would never learn of the expiry.
 /// </summary>
 /// <remarks>
 /// A scan notes the earliest expiry time of a covered key, and later writes lower it. The partition is not read again
@@ -24,7 +25,7 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
     private readonly Queue<(byte Keyspace, ushort Partition)> _places = new();
     private readonly HashSet<(byte Keyspace, ushort Partition)> _queued = [];
     private readonly Dictionary<(byte Keyspace, ushort Partition), long> _dueMs = [];
-    private FeedTable _feeds = FeedTable.None; // the feeds that those times are for
+    private FeedTable _feeds = FeedTable.None; // the feeds for which _dueMs was computed
     private ulong _from;
     private bool _isReading;
 
@@ -41,7 +42,10 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
         shard.Rows.ColdExpiries = this;
     }
 
-    /// <summary>A row was stored or scanned. This does not use the store.</summary>
+    /// <summary>
+    /// Schedules the partition's next scan no later than the expiry time of a row that was stored or scanned. It does
+    /// not call the store.
+    /// </summary>
     public void OnRow(in RecordKey key, in RowView row)
     {
         if (Expirations.MayCome(row) && _feeds.Covers(key.Keyspace, key.Key)

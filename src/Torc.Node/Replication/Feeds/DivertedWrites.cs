@@ -1,9 +1,10 @@
-// Turns the writes of covered keys that reach a shard into transactions. A session does that itself for its commands,
-// so these are the steps of plans, such as a long SET or a roll-up, and commands that were under way when the feed was
-// created. The writes of a key run one at a time in a background session, and its other commands wait behind them.
+// Turns writes into transactions if they reach a shard and a change feed covers their key. A session does that itself
+// for its commands, so these writes are the steps of multi-step commands, such as a long SET or a roll-up, and commands
+// that were in flight when the feed was created. The writes of a key run one at a time in a background session, and its
+// other commands wait behind them. Keys are identified by their gate key, a hash of database and key.
 //
-// A write that may already have been applied cannot run again in another way. It stays on its route, which finds its
-// outcome, and WriteContext refuses to make a new change.
+// A write that may already have been applied cannot switch protocols. It stays on its original path, which determines
+// its outcome, and WriteContext refuses to make a new change.
 
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
@@ -31,26 +32,29 @@ internal sealed class DivertedWrites(Shard shard)
         && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
         && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.KeepsValue);
 
-    /// <summary>Whether a request has to leave its route. A transaction's own commit is refused instead.</summary>
+    /// <summary>
+    /// Whether a request must be turned into a transaction. A transaction's own commit is refused instead.
+    /// </summary>
     public bool MustDivert(Request request) => IsCovered(request) && request is { MayBeApplied: false, Owner: null }
         && !RequestRouting.IsCommit(request) && !SingleKeyCommit.Is(request.Spec);
 
     /// <summary>Whether a request has to be diverted, or has to wait behind a write that was.</summary>
     public bool Wants(Request request) => MustDivert(request) || (_byKey.Count > 0 && MustFollow(request));
 
-    /// <summary>Returns false if the request may take its usual route.</summary>
+    /// <summary>Takes over a request if necessary. Returns false if the request may run normally.</summary>
     public bool TryTake(Request request)
     {
         if (!Wants(request))
             return false;
         if (request.Session is null)
-            shard.Replies.Error(request, RefusedError, refused: true); // its node gets the map, and then diverts it
+            // The sending node diverts the write once it has the new cluster map.
+            shard.Replies.Error(request, RefusedError, refused: true);
         else
             Add(request);
         return true;
     }
 
-    /// <summary>Runs a request again after a transaction has removed what has expired from its key.</summary>
+    /// <summary>Runs a request again after a transaction has removed the expired data from its key.</summary>
     public void RunAfterExpiry(Request request) => Expire(request.Keyspace, request.Key.ToArray(), reply =>
     {
         if (ReplyReader.IsError(reply))

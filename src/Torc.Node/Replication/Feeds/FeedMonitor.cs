@@ -26,7 +26,7 @@ public sealed class FeedMonitor
     /// <summary>The host enables the monitor of one shard.</summary>
     public bool IsEnabled { get; set; }
 
-    /// <summary>Leaves out a feed whose last read failed. Any thread may call it.</summary>
+    /// <summary>The latest reports, without the feeds whose last read failed. Thread-safe.</summary>
     public IEnumerable<FeedReport> Reports => _reports.Values;
 
     internal void OnTick()

@@ -8,7 +8,10 @@ internal interface IChangeFormat
 {
     string TypeNameOf(RowKind kind);
 
-    /// <summary>It may throw a page fault, and may give up on values of more than about so many bytes.</summary>
+    /// <summary>
+    /// Encodes the requested values of a change. It may throw a page fault, and may omit values larger than about
+    /// <paramref name="bytesMax"/>.
+    /// </summary>
     ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax);
 }
 

@@ -3,7 +3,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds;
 
-/// <summary>The size limits of outboxes. They shrink with small segments, so that an outbox is one record.</summary>
+/// <summary>
+/// The size limits of an outbox, the row that holds a key's undelivered change feed entries. The limits shrink with the
+/// log's segment size, so that an outbox always fits in one record.
+/// </summary>
 internal static class OutboxLimits
 {
     private const int TransactionBytesMax = 4 << 20;
@@ -11,9 +14,11 @@ internal static class OutboxLimits
     /// <summary>See <see cref="FeedEntry.ValueBytesMax"/>.</summary>
     public static int ValueBytes(Shard shard) => Math.Min(FeedEntry.ValueBytesMax, shard.RecordBytesMax / 16);
 
-    /// <summary>A transaction waits for the relay if it finds a larger outbox.</summary>
+    /// <summary>
+    /// The outbox size above which a transaction waits until the entries have been moved to the feed's stream.
+    /// </summary>
     public static int FullBytes(Shard shard) => Math.Min(FeedEntry.OutboxBytesMax, shard.RecordBytesMax / 8);
 
-    /// <summary>No transaction may leave a larger outbox.</summary>
+    /// <summary>The hard limit on an outbox's size after a transaction.</summary>
     public static int MostBytes(Shard shard) => Math.Min(TransactionBytesMax, shard.RecordBytesMax / 4);
 }

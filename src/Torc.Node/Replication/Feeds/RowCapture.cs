@@ -9,7 +9,9 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds;
 
-/// <summary>Records what commands do to a transaction's row that feeds cover.</summary>
+/// <summary>
+/// Records the changes that a transaction's commands make to a row, for the change feeds that cover its key.
+/// </summary>
 /// <remarks>
 /// A commit removes whatever has expired from the rows that it writes. So the first change of a row also records that
 /// expiry, ahead of its own entry. All commands on the row see the same time, so no more can expire later.
@@ -25,7 +27,10 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// <summary>The value that had expired when the row was read. Commands see a missing key instead.</summary>
     public CapturedChange? Expired { get; set; }
 
-    /// <summary>The changes that are not in the outboxes yet. A row must not be committed with any.</summary>
+    /// <summary>
+    /// The changes that have not been appended to the key's outboxes (its queues of feed entries) yet. The list must be
+    /// empty at commit.
+    /// </summary>
     public List<CapturedChange> Pending { get; } = [];
 
     /// <summary>Returns null if no feed covers the key. A feed that is still starting gets no entries.</summary>
@@ -49,7 +54,9 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         ? one == other
         : one.Feeds.Select(static feed => feed.Id).SequenceEqual(other.Feeds.Select(static feed => feed.Id));
 
-    /// <summary>Describes a stored row that has ended. A short paged value may have to be read at once.</summary>
+    /// <summary>
+    /// Describes a stored row that has expired entirely. For a short paged value, this may block on a disk read.
+    /// </summary>
     public static CapturedChange DescribeEnded(Shard shard, in RowView row)
     {
         if (row.Large is not LargeRow { Paged: { } paged })
@@ -83,7 +90,10 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         }
     }
 
-    /// <summary>Records a command that has replaced a large row of another node with a value over the limit.</summary>
+    /// <summary>
+    /// Records a change without its values, when a command has replaced a large row of another node with a value that
+    /// exceeds the entry size limit.
+    /// </summary>
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
         KeyEvents.ForFeed(context, after), after.Kind, after.DeadlineMs, SnapshotFeed: 0, ChangeValues.Truncated));
 

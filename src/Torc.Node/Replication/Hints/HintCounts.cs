@@ -15,7 +15,7 @@ internal sealed class HintCounts
     {
         if (!_byPartition.TryGetValue(partition, out SortedDictionary<ushort, long>? targets))
             _byPartition.Add(partition, targets = []);
-        // A hint that was unreadable at the start may be delivered without having been counted.
+        // A hint that was unreadable at startup may be delivered without having been counted.
         bytes = Math.Max(bytes, -targets.GetValueOrDefault(target));
         Add(targets, target, bytes);
         Add(_byTarget, target, bytes);

@@ -69,7 +69,10 @@ internal sealed class HintDelivery(
             ApplyHere(finished);
     }
 
-    /// <summary>This node became an owner. The log keeps the row before it forgets the hint.</summary>
+    /// <summary>
+    /// Applies the hint locally, because this node has become a recipient. The row precedes the hint's deletion in the
+    /// log, so a crash cannot lose both.
+    /// </summary>
     private void ApplyHere(ColdRead? finished)
     {
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);

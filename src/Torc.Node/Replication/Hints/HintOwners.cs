@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Hints;
 /// </summary>
 internal static class HintOwners
 {
-    /// <summary>The nodes to send it to, and how many have to hold it before it is forgotten.</summary>
+    /// <summary>Returns the hint's recipients, and how many of them must store it before it is deleted.</summary>
     public static (ushort[] Owners, int Required) Of(ClusterMap map, int partition, ushort target)
     {
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition), pending = map.PendingOf(partition);

@@ -20,7 +20,9 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private const int ScansPerTickMax = 16;
     private const int RowsPerScan = 32;
 
-    /// <summary>The pause between scans that only look for hints whose target is unknown.</summary>
+    /// <summary>
+    /// The pause between scans when only unreadable hints, whose targets are unknown, remain to be tried.
+    /// </summary>
     private const int UnreadableRetryMs = 30_000;
 
     private readonly List<HintDelivery> _found = [];
@@ -35,7 +37,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private bool _isWalking;
     private bool _isCut;
     private bool _isParked;
-    private bool _mayHaveIntact; // in the partition that is being scanned
+    private bool _mayHaveIntact; // the current partition may have a readable hint
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -98,7 +100,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     {
         foreach (ushort target in shard.Hints.WaitingBytes.Keys)
         {
-            // With a new map, what was kept for a node that is still away, or gone, may have other owners.
+            // A new map may give other recipients to the hints for a node that is still down, or gone.
             if (shard.View.IsUp(target) || Map.Epoch != _walkedEpoch)
                 return true;
         }
@@ -166,7 +168,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         if (up >= required)
             return true;
         if (!isReplica)
-            _walkedEpoch = 0; // look again in the next walk
+            _walkedEpoch = 0; // retry in the next scan
         return false;
     }
 }

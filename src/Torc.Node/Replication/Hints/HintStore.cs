@@ -45,7 +45,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
     private const int ConnectingMsMax = 1_500;
 
-    /// <summary>Wrong bytes may be temporary, so this many scans must fail before hints are discarded.</summary>
+    /// <summary>Corruption may be transient, so this many scans must fail before hints are discarded.</summary>
     private const int FailedScansMax = 10;
 
     private readonly HintCounts _counts = new();
@@ -69,7 +69,9 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>
     /// This shard's share of the node's budget for one target. A cache allows less, because hints displace its keys.
     /// </summary>
-    private long BytesMax => Math.Min(shard.Options.HintBytesPerTargetMax / shard.ShardCount, shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheOneIn : long.MaxValue);
+    private long BytesMax => Math.Min(
+        shard.Options.HintBytesPerTargetMax / shard.ShardCount,
+        shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheOneIn : long.MaxValue);
 
     /// <summary>
     /// Counts the hints from before the restart. Reads the disk synchronously, because nothing else is running yet.
@@ -96,7 +98,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         if (_unreached is null)
         {
             _unreached = [.. view.Peers.Select(static peer => peer.Node.Id)];
-            // A write that waits for this time must not time out.
+            // Writes may wait for this grace period, so it must be shorter than their timeout.
             int connectingMs = Math.Min(ConnectingMsMax, shard.Options.OperationTimeoutMs / 4 * 3);
             _connectingUntilMicros = shard.Deadline(connectingMs);
         }
@@ -131,8 +133,8 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>Merges a hint with the stored one for the same key and target, and appends the result.</summary>
     public HintResult Accept(in HintMessage hint, ushort partition, ColdRead? finished)
     {
-        // Refuse a write at or below the closed timestamp, because the GC watermark relies on no node having such a
-        // hint.
+        // Refuse a write at or below the timestamp that tombstone GC has closed, because raising the GC watermark
+        // relies on no node having such a hint.
         bool isClosed = hint.Delta.MaxVersion.Stamp <= shard.GcWatermarks.Of(partition).Closed;
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))
             return Refuse(hint.Target, partition);
@@ -170,7 +172,9 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         shard.Emit(new NodeEvent(NodeEventKind.HintsDelivered, Node: target));
     }
 
-    /// <summary>A partition may have an intact hint, so its hints must not be discarded.</summary>
+    /// <summary>
+    /// Resets the count of failed scans, because the partition may have an intact hint that must not be discarded.
+    /// </summary>
     public void Keep(ushort partition)
     {
         if (_failedScans.ContainsKey(partition))
@@ -205,7 +209,9 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         ColdRead? finished = null;
         do
         {
-            ScanOutcome outcome = shard.Store.Scan(KeyspaceSettings.HintsId, partition, from, RecordsPerScan, finished, this, out ulong end, out ColdRead? cold);
+            ScanOutcome outcome = shard.Store.Scan(
+                KeyspaceSettings.HintsId, partition, from, RecordsPerScan, finished, this, out ulong end,
+                out ColdRead? cold);
             finished = outcome == ScanOutcome.Cold ? cold : null;
             if (finished is null)
                 from = end;

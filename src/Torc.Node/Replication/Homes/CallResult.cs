@@ -3,12 +3,15 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.Homes;
 
 /// <summary>
-/// What a <see cref="PortableCall"/> has produced at its home, for the client's node to deliver.
+/// The result of a <see cref="PortableCall"/>, a transaction that ran on another node, for the client's node to
+/// deliver.
 /// <code>
 /// reply blob | count u32 | for each message: position of its reply i64 | command
 /// </code>
 /// </summary>
-/// <param name="Reply">Empty if the call did not run, because an earlier call of its connection has to block.</param>
+/// <param name="Reply">
+/// The RESP reply. Empty if the call did not run, because an earlier call of its connection has to block.
+/// </param>
 /// <param name="Messages">The calls of PUBLISH, each with the position in the reply where its answer belongs.</param>
 internal sealed record CallResult(byte[] Reply, (Request Request, int At)[] Messages)
 {

@@ -1,10 +1,13 @@
 namespace Torc.Node.Replication.Homes;
 
-/// <summary>How many envelopes an origin has sent, and how its settlements have ended.</summary>
-/// <param name="Sent">All envelopes.</param>
-/// <param name="Recovered">The request record had the results.</param>
-/// <param name="Cancelled">Nothing had run.</param>
-/// <param name="Unknown">The clients got TIMEOUT.</param>
+/// <summary>
+/// Counts the envelopes (messages that send transactions to another node) that this node has sent, and the outcomes of
+/// their settlements (the recovery when that node does not answer).
+/// </summary>
+/// <param name="Sent">The envelopes that were sent.</param>
+/// <param name="Recovered">The settlements that found the committed results.</param>
+/// <param name="Cancelled">The settlements that canceled the envelope before any transaction had committed.</param>
+/// <param name="Unknown">The settlements that failed, so that the clients got TIMEOUT.</param>
 public readonly record struct EnvelopeCounts(long Sent, long Recovered, long Cancelled, long Unknown)
 {
     public EnvelopeCounts Plus(EnvelopeCounts other) =>

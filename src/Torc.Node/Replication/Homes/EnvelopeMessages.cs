@@ -2,7 +2,10 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Replication.Homes;
 
-/// <summary>How an envelope ended at its home. These numbers are sent between nodes.</summary>
+/// <summary>
+/// The outcome of an envelope: a message in which the clients' node (the origin) sends transactions (calls) to the
+/// shard that runs all transactions on their keys (the home). The numbers are part of the wire format.
+/// </summary>
 internal enum EnvelopeOutcome : byte
 {
     /// <summary>The leading calls, for which the reply has results, are committed. The others will not run.</summary>
@@ -14,7 +17,9 @@ internal enum EnvelopeOutcome : byte
     /// <summary>No call has run or will run, because the home does not have the first call's script.</summary>
     UnknownScript = 3,
 
-    /// <summary>A batch with some of the calls may commit. Only the request record can tell.</summary>
+    /// <summary>
+    /// A batch with some of the calls may commit. The origin must check the <see cref="RequestRecord"/>.
+    /// </summary>
     Unknown = 4,
 }
 

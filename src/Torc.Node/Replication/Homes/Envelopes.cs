@@ -1,8 +1,11 @@
-// The origin's side of homes: sends the series that wait for a partition's home in envelopes, and hands out the results.
+// Sends the transactions of this node's clients to their home (the shard that runs all transactions on some busy keys),
+// and distributes the results. An envelope is one such message. It carries the transactions (calls) of several series,
+// each of which is a sequence that must commit in order, such as a pipeline.
 //
-// An envelope is sent once, and the home commits some leading calls of it in one batch, or none. The other calls are
-// free to run again only when the home has said so, or when the request record has (Settlement). Once a settlement has
-// begun, the home's reply is ignored, and the record is reused only after the settlement has ended.
+// An envelope is sent once, and the home commits some leading calls of it in one batch, or none. The other calls may
+// run again only after the home's reply, or after the outcome has been recovered from the replicated request record
+// (Settlement). Once a settlement has begun, the home's reply is ignored, and the record is reused only after the
+// settlement has ended.
 
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
@@ -17,7 +20,7 @@ internal sealed class Envelopes(Shard shard)
 
     private const int CallsMax = 512, BytesMax = 256 << 10;
 
-    /// <summary>After so many cancelled envelopes, a series runs on this node.</summary>
+    /// <summary>After this many canceled envelopes, a series runs on this node.</summary>
     private const int CancelsMax = 2;
 
     private readonly Dictionary<ushort, Line> _lines = [];
@@ -27,7 +30,7 @@ internal sealed class Envelopes(Shard shard)
 
     public EnvelopeCounts Counts { get; private set; }
 
-    /// <summary>Queues a series for the home of a partition. It leaves at the end of the turn.</summary>
+    /// <summary>Queues a series for the home of a partition. The next <see cref="Advance"/> sends it.</summary>
     public void Add(TransactionSeries series, ushort partition)
     {
         if (!_lines.TryGetValue(partition, out Line? line))
@@ -36,7 +39,9 @@ internal sealed class Envelopes(Shard shard)
         Schedule(line);
     }
 
-    /// <summary>Sends what can be sent. Returns false if there was nothing to do.</summary>
+    /// <summary>
+    /// Sends the queued series for which a request record is free. Returns false if there was nothing to do.
+    /// </summary>
     public bool Advance()
     {
         bool hasWork = _due.Count > 0;
@@ -49,7 +54,7 @@ internal sealed class Envelopes(Shard shard)
         return hasWork;
     }
 
-    /// <summary>Takes a home's reply. Returns false if it is malformed.</summary>
+    /// <summary>Handles a home's reply. Returns false if it is malformed.</summary>
     public bool TryHandleReply(ushort from, ReadOnlySpan<byte> body)
     {
         if (!EnvelopeReply.TryRead(body, out EnvelopeReply reply))
@@ -67,7 +72,7 @@ internal sealed class Envelopes(Shard shard)
         return true;
     }
 
-    /// <summary>Takes the reply to a <see cref="RecordQuery"/>. Returns false if it is malformed.</summary>
+    /// <summary>Handles the reply to a <see cref="RecordQuery"/>. Returns false if it is malformed.</summary>
     public bool TryHandleRecord(ReadOnlySpan<byte> body)
     {
         if (!EnvelopeReply.TryRead(body, out EnvelopeReply reply))
@@ -102,7 +107,7 @@ internal sealed class Envelopes(Shard shard)
         line.IsDue = true;
     }
 
-    /// <summary>Takes at least one series off the line.</summary>
+    /// <summary>Builds and sends one envelope. It always removes at least one series from the queue.</summary>
     private void Send(Line line)
     {
         List<(Entry Entry, int Calls)> members = [];

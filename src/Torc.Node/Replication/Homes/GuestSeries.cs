@@ -7,8 +7,9 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Replication.Homes;
 
 /// <summary>
-/// An envelope at its home. Its calls join a group like those of a local pipeline, but only one batch may commit any of
-/// them, because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin.
+/// Runs an envelope: the transactions (calls) that another node, the origin, has sent to this shard because it is the
+/// home of their keys. The calls are batched like those of a local pipeline, but only one batch may commit any of them,
+/// because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin.
 /// </summary>
 internal sealed class GuestSeries : TransactionSeries
 {
@@ -43,8 +44,8 @@ internal sealed class GuestSeries : TransactionSeries
     public override ushort? Origin => _origin;
 
     /// <summary>
-    /// An origin that could not settle has told its clients TIMEOUT. The calls must not take effect long after that,
-    /// for example when a frozen home wakes up.
+    /// Whether the calls must no longer run. An origin that cannot determine the outcome replies TIMEOUT to its
+    /// clients, and the calls must not take effect long after that, for example when a frozen home wakes up.
     /// </summary>
     public override bool IsAbandoned => _isCancelled || !_shard.View.IsUp(_origin)
         || _shard.Now.WallMs - _header.Record.Id.WallMs
@@ -76,8 +77,9 @@ internal sealed class GuestSeries : TransactionSeries
         _runs[count - 1].HasChanged ? _header.Record.Commit(ResultsOf(count), _shard.Now.WallMs) : null;
 
     /// <summary>
-    /// If a replica has a newer record, no retry can commit. The origin has cancelled the envelope, or an earlier run
-    /// of the origin had a later clock. In that case no settlement could end, so the calls are returned.
+    /// Gives up if a replica has a newer request record, because no retry could commit. Either the origin has canceled
+    /// the envelope, or its clock was further ahead before a restart. In the second case the origin could not cancel
+    /// the envelope either, so the calls are returned to it.
     /// </summary>
     public override void OnConflict(BatchResult result) => _isCancelled |= result.Refusals.Any(refusal =>
         refusal is { Vote: KeyVote.Newer, Key.Entry.Keyspace: KeyspaceSettings.SystemId }

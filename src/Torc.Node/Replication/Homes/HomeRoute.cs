@@ -10,7 +10,9 @@ namespace Torc.Node.Replication.Homes;
 /// <param name="Since">When the route was created, and by which node.</param>
 /// <param name="Partition">The partition whose shard runs the transactions.</param>
 /// <param name="IsBusy">Transactions have competed for the keys. Otherwise the route only leads to a large row.</param>
-/// <param name="IsPinned">The partition has a row that is too large for another shard to mirror.</param>
+/// <param name="IsPinned">
+/// The partition has a row that is too large for another shard to keep a copy of, so the transactions must run there.
+/// </param>
 internal sealed record HomeRoute(Version Since, ushort Partition, bool IsBusy, bool IsPinned)
 {
     /// <summary>

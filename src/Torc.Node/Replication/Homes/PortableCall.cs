@@ -11,7 +11,7 @@ internal enum CallTraits : byte
 {
     None = 0,
 
-    /// <summary>The call before it in the envelope is from the same connection.</summary>
+    /// <summary>The previous call in the same message is from the same connection.</summary>
     Follows = 1,
 
     /// <summary>The commands were queued between MULTI and EXEC. Otherwise there is exactly one.</summary>
@@ -23,13 +23,13 @@ internal enum CallTraits : byte
     /// <summary>A command that runs as a transaction only to keep its order, and still counts hits and accesses.</summary>
     Plain = 8,
 
-    /// <summary>Such a command, which only reads.</summary>
+    /// <summary>A <see cref="Plain"/> command that only reads.</summary>
     Read = 16,
 
     /// <summary>The client has sent CLIENT NO-TOUCH.</summary>
     NoTouch = 32,
 
-    /// <summary>The origin knows its keys to be busy.</summary>
+    /// <summary>The client's node knows that the call's keys are contended.</summary>
     Busy = 64,
 }
 
@@ -43,7 +43,9 @@ internal enum CallTraits : byte
 /// <param name="Traits">See <see cref="CallTraits"/>.</param>
 /// <param name="User">The user whose rights apply while the commands run. Empty if they need none.</param>
 /// <param name="Rules">A digest of that user's rights and the script limits on the client's node, or 0.</param>
-/// <param name="Commands">The commands, which the client's node has admitted. Their databases are not mapped.</param>
+/// <param name="Commands">
+/// The commands, which the client's node has admitted. They carry the client's database numbers, not storage IDs.
+/// </param>
 internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong Rules, List<Request> Commands)
 {
     public bool Has(CallTraits trait) => (Traits & trait) != 0;

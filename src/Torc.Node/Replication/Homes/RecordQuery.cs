@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Homes;
 
 /// <summary>
-/// A <see cref="Settlement"/>'s question to a replica of its request record. The query is the envelope's header, and
-/// the reply is an <see cref="EnvelopeReply"/>: committed if the record has the envelope's ID, and otherwise unknown.
+/// Answers a <see cref="Settlement"/> that asks whether an envelope (a message of forwarded transactions) has
+/// committed, by reading this replica of its <see cref="RequestRecord"/>. The query is the envelope's header, and the
+/// reply is an <see cref="EnvelopeReply"/>: committed if the record has the envelope's ID, and otherwise unknown.
 /// </summary>
 /// <remarks>
 /// Only committed batches store a record, so one replica's value is final, and the query need not wait for locks.

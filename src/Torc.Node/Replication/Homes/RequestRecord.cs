@@ -1,15 +1,17 @@
-// A request record makes an envelope commit at most once, and keeps its results in case the home's reply is lost. It is
-// a row of the system keyspace in the home's partition:
+// An envelope is a message in which a node (the origin) sends transactions to the shard that runs them (the home). Its
+// request record makes it commit at most once, and keeps its results in case the home's reply is lost. The record is a
+// row of the system keyspace in the home's partition:
 //
 //   name     request:{tag}:node:shard:number     the tag puts it into the partition
-//   value    envelope ID 16 | results            no results: the envelope was cancelled
+//   value    envelope ID 16 | results            no results: the envelope was canceled
 //
 // The envelope's ID is a timestamp of its origin. The home's batch writes the record with that version, and the origin
 // cancels with a later one. Either write is valid only on a row that is older than the ID. So the replicas let at most
 // one of the two commit, and neither after a later envelope has used the record. Nobody has to read the record first.
 //
 // The value expires, so that replies are not stored for long. Its tombstone keeps the version and is never collected,
-// so these rules do not depend on clocks. An origin has a few records in each partition, which its later runs reuse.
+// so these rules do not depend on clocks. An origin has a few records in each partition, and reuses them after a
+// restart.
 
 using System.Globalization;
 using System.Text;
@@ -25,7 +27,10 @@ namespace Torc.Node.Replication.Homes;
 /// <param name="Id">The envelope that uses the record now.</param>
 internal sealed record RequestRecord(ushort Partition, byte[] Name, Version Id)
 {
-    /// <summary>Much longer than an origin waits for a home and then tries to settle.</summary>
+    /// <summary>
+    /// The TTL of the results, which is much longer than an origin waits for a home and then tries to recover the
+    /// outcome.
+    /// </summary>
     public const int LifetimeMs = 60_000;
 
     private const string Prefix = "request:";

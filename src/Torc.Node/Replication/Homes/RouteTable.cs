@@ -3,8 +3,9 @@ using System.Collections.Concurrent;
 namespace Torc.Node.Replication.Homes;
 
 /// <summary>
-/// The routes that this node knows, by key. Shards write them (<see cref="RouteUpdates"/>), and sessions read them.
-/// Routes affect only speed, so a lost race between two threads is harmless: two homes merely conflict.
+/// Maps busy keys to the routes that lead to their homes, the shards that run their transactions. Keys are identified
+/// by their gate key, a hash of the database and the key. Shards write the table (<see cref="RouteUpdates"/>), and
+/// sessions read it. Routes affect only speed, so a race between two threads is harmless: two homes merely conflict.
 /// </summary>
 internal sealed class RouteTable
 {

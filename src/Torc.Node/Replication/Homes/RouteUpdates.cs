@@ -1,8 +1,9 @@
-// Creates, renews and announces the routes of one shard's transactions.
+// Creates, renews and announces the routes of one shard's transactions. A route sends all transactions on a key to one
+// shard, the key's home. Keys are identified by their gate key, a hash of the database and the key.
 //
-// A shard that meets contention gives the contended keys the best route that the transaction's keys have, or a new one,
-// and announces that to all nodes. Each node keeps the best route that it hears of for a key. Transactions that still
-// run in two places meet again on a shared key, so the better route spreads until all of them have one home.
+// A shard that detects contention gives the contended keys the best route that the transaction's keys have, or a new
+// one, and announces that to all nodes. Each node keeps the best route that it learns of for a key. Transactions that
+// still run on two shards conflict again on a shared key, so the better route spreads until all of them have one home.
 //
 //   message  | gate key u64 | route | ...
 
@@ -20,7 +21,8 @@ internal sealed class RouteUpdates(Shard shard)
     private const int KeysPerEventMax = 32, KeysPerMessageMax = 1_024;
 
     /// <summary>
-    /// An older route is not renewed. One transaction can give two busy queues the same home, and this separates them.
+    /// The age at which a route is no longer renewed. A single transaction can give two busy job queues the same home,
+    /// and the expiry separates them again.
     /// </summary>
     private const int AgeMsMax = 60_000;
 
@@ -39,7 +41,10 @@ internal sealed class RouteUpdates(Shard shard)
         return best;
     }
 
-    /// <summary>Other work was ahead on the contended keys of a transaction that also uses the others.</summary>
+    /// <summary>
+    /// Assigns a common route to a transaction's contended keys, and to those of its other keys that already have a
+    /// route.
+    /// </summary>
     public void OnContention(List<ClaimedKey> contended, List<ClaimedKey> others)
     {
         if (contended.Count == 0)
@@ -70,8 +75,9 @@ internal sealed class RouteUpdates(Shard shard)
     }
 
     /// <summary>
-    /// Renews the routes of a committed batch's keys while they keep transactions from competing. They do not if a
-    /// single node sends all transactions from afar, because that node could run them itself and save a round trip.
+    /// Renews the routes of a committed batch's keys for as long as they prevent contention. A route is left to expire
+    /// if a single remote node sends all its transactions, because that node could run them itself and save a round
+    /// trip.
     /// </summary>
     /// <param name="keys">The keys of the batch.</param>
     /// <param name="origin">The node whose clients sent all of its transactions, or null if there are several.</param>
@@ -108,7 +114,7 @@ internal sealed class RouteUpdates(Shard shard)
         _unannounced.Clear();
     }
 
-    /// <summary>Takes a peer's announcement. Returns false if it is malformed.</summary>
+    /// <summary>Handles a peer's announcement. Returns false if it is malformed.</summary>
     public bool TryHandle(ReadOnlySpan<byte> message)
     {
         for (var body = new ByteReader(message); body.Remaining > 0;)

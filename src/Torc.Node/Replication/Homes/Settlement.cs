@@ -6,17 +6,19 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Homes;
 
 /// <summary>
-/// Finds out what became of an envelope whose home has not answered, without that home. It tries to cancel the
-/// <see cref="RequestRecord"/>, and asks its replicas if that fails (<see cref="RecordQuery"/>), until one of the
-/// two gives an answer.
+/// Determines the outcome of an envelope (a message of forwarded transactions) when its home, the shard that should run
+/// them, has not answered. It alternates between trying to cancel the <see cref="RequestRecord"/> and asking the
+/// record's replicas (<see cref="RecordQuery"/>), until either succeeds.
 /// </summary>
 /// <remarks>
 /// If the home's batch is prepared, the cancellation runs into its locks, so the replicas finish or abort that batch.
 /// An ordinary read would not do, because the record's partition can belong to another shard of this node.
 /// </remarks>
-/// <param name="shard">The envelope's origin.</param>
+/// <param name="shard">The shard that sent the envelope.</param>
 /// <param name="record">The envelope's record.</param>
-/// <param name="onEnded">Gets the results, which are empty if nothing has run, or null if nobody can tell.</param>
+/// <param name="onEnded">
+/// Receives the results, which are empty if nothing has run, or null if the outcome is unknown.
+/// </param>
 internal sealed class Settlement(Shard shard, RequestRecord record, Action<byte[]?> onEnded)
 {
     private readonly long _deadlineMicros = shard.Deadline(2 * shard.Options.OperationTimeoutMs);
@@ -49,7 +51,7 @@ internal sealed class Settlement(Shard shard, RequestRecord record, Action<byte[
             Begin();
     }
 
-    /// <summary>Takes a replica's answer to a query.</summary>
+    /// <summary>Handles a replica's reply to a query.</summary>
     public void OnRecord(EnvelopeReply reply)
     {
         if (_phase != Phase.Ended && reply.Outcome == EnvelopeOutcome.Committed)

@@ -1,9 +1,9 @@
-// Transactions on busy keys run at one place, their home, because nodes that take turns on a key spend most of their
+// Transactions on busy keys run on one shard, their home, because nodes that take turns on a key spend most of their
 // time on handovers. docs/internals/homes.md explains the design.
 //
-// RouteUpdates decides which keys have a home. The node of a client, the origin, sends its transactions there
-// (Envelopes), and the home runs them in its next group (GuestSeries). A RequestRecord makes them commit at most once,
-// and tells the origin their results if the home fails (Settlement).
+// RouteUpdates decides which keys have a home. The node of a client, the origin, sends its transactions there in
+// messages called envelopes (Envelopes), and the home runs them in its next batch (GuestSeries). A RequestRecord makes
+// them commit at most once, and lets the origin recover their results if the home fails (Settlement).
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -28,16 +28,21 @@ internal sealed class ShardHomes(Shard shard)
     /// <summary>The number of envelopes from other shards that have not been answered yet.</summary>
     public int Guests { get; private set; }
 
-    /// <summary>Covers the settings that a call's results depend on. A home with other settings returns it.</summary>
+    /// <summary>
+    /// A hash of the settings that a transaction's results depend on. A home with other settings sends the envelope
+    /// back.
+    /// </summary>
     public ulong SettingsDigest => StableHash.Hash64(
         shard.View.Map!.Places.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
 
     private IGuestRunner Runner => field ??= shard.Node.NewGuestRunner(shard.Index);
 
-    /// <summary>Runs a series of this node's clients, at its home if it has one, and otherwise on this shard.</summary>
+    /// <summary>
+    /// Runs a sequence of local clients' transactions, at its home if it has one, and otherwise on this shard.
+    /// </summary>
     public void Run(TransactionSeries series)
     {
-        // An envelope would lose the priority that lets a connection pass its own claims.
+        // An envelope carries no priority, so the transactions would wait behind their own connection's claims.
         if (!series.Priority.IsNone || RemoteHomeOf(series) is null)
             shard.Transactions.Add(series);
         else
@@ -59,7 +64,7 @@ internal sealed class ShardHomes(Shard shard)
     /// <summary>Whether a route leads to this shard.</summary>
     public bool IsHome(HomeRoute route) => IsThisShard(HomeOf(route.Partition, route), route.Partition);
 
-    /// <summary>Sends what has gathered during the turn. Returns false if there was nothing to do.</summary>
+    /// <summary>Sends the pending announcements and envelopes. Returns false if there was nothing to do.</summary>
     public bool Advance()
     {
         Routes.SendAnnouncements();
@@ -98,8 +103,8 @@ internal sealed class ShardHomes(Shard shard)
     }
 
     /// <summary>
-    /// Busy keys need the one node that all agree on, preferably in the site that created their route. For other keys,
-    /// this node will do if it has them, and otherwise a replica in its site.
+    /// Chooses the home node. Busy keys need a node that all nodes agree on, preferably in the data center that created
+    /// their route. Other keys use this node if it stores them, and otherwise a replica in its data center.
     /// </summary>
     private int HomeOf(ushort partition, HomeRoute? route)
     {

@@ -1,9 +1,9 @@
 // Finds the busy keys that a hash tag would make faster, and reports them to all nodes for the cluster's status.
 //
-// Keys with the same busy route are used together. If a batch commits such keys on different shards or replicas, the
-// home has to copy rows and needs a second round of messages. The other keys of a batch prove nothing, because a group
-// also contains unrelated transactions. Keys with a hash tag are left out for the same reason: two tagged queues can
-// share a route by accident.
+// Contended keys that transactions use together share a route to their home, the shard that runs those transactions. If
+// a batch commits such keys on different shards or replicas, the home has to copy rows and needs a second round of
+// messages. The other keys of a batch prove nothing, because a batch also contains unrelated transactions. Keys with a
+// hash tag are left out for the same reason: two tagged queues can share a route by accident.
 //
 //   message  | UntaggedKeys | ...
 
@@ -21,8 +21,9 @@ internal sealed class UntaggedKeyDetector(Shard shard)
     public const int WindowMs = 2_000;
 
     /// <summary>
-    /// A load is sustained if it commits so many transactions in a window, spread over so many of its intervals. The
-    /// number of batches would be a poor measure, because the slower a queue is, the fewer and larger its batches are.
+    /// A load is sustained if it commits the minimum number of transactions in a window, spread over the minimum number
+    /// of intervals. The number of batches would be a poor measure, because the slower a queue is, the fewer and larger
+    /// its batches are.
     /// </summary>
     private const int TransactionsMin = 40, IntervalsMin = 4, IntervalMs = 200;
 
@@ -30,6 +31,7 @@ internal sealed class UntaggedKeyDetector(Shard shard)
 
     private static readonly SearchValues<byte> Separators = SearchValues.Create(":/.|_-"u8);
 
+    // By home partition and by the database's storage ID (its place).
     private readonly Dictionary<(ushort Home, byte Place), Tally> _tallies = [];
     private long _batch, _windowEndMicros;
     private int _batchesInTick;
@@ -65,7 +67,7 @@ internal sealed class UntaggedKeyDetector(Shard shard)
             Report(found);
     }
 
-    /// <summary>Takes a peer's report. Returns false if it is malformed.</summary>
+    /// <summary>Handles a peer's report. Returns false if it is malformed.</summary>
     public bool TryHandle(ushort from, in PeerMessage message)
     {
         List<UntaggedKeys> found = [];

@@ -7,12 +7,14 @@ namespace Torc.Node.Replication.Homes;
 /// </summary>
 public sealed class UntaggedKeyReports
 {
-    /// <summary>A report outlasts two windows, so that one quiet window does not make it flicker.</summary>
+    /// <summary>A report outlasts two detection windows, so that one quiet window does not make it flicker.</summary>
     internal const int LifetimeMs = 5 * UntaggedKeyDetector.WindowMs / 2;
 
     private readonly ConcurrentDictionary<(ushort Node, ushort Shard), Report> _bySource = new();
 
-    /// <summary>Several shards may report the same keys. Show a name only to users who may read the key.</summary>
+    /// <summary>
+    /// The keys in all current reports, possibly with duplicates. Show a name only to users who may read the key.
+    /// </summary>
     public IReadOnlyList<UntaggedKeys> Current =>
         [.. _bySource.ToArray().OrderBy(static entry => entry.Key).SelectMany(static entry => entry.Value.Keys)];
 

@@ -3,7 +3,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
-/// <summary>Deletes a dropped feed's streams, and then the outboxes that were not relayed.</summary>
+/// <summary>
+/// Deletes a dropped change feed's streams, and then its outboxes (the per-key rows of entries that have not reached a
+/// stream yet).
+/// </summary>
 internal sealed class DropTask(Shard shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, FeedKeys.OutboxKeyspace, PatternOfOutboxes(feed), PurgeCommand)
 {

@@ -18,7 +18,9 @@ internal sealed class FeedLifecycle(Shard shard, CatchUp catchUp)
     private readonly StartBarrier _barrier = new(shard, catchUp);
     private readonly List<FeedTask> _tasks = [];
 
-    /// <summary>Whether so many replicas have a map that no quorum can act on an earlier one.</summary>
+    /// <summary>
+    /// Whether enough replicas have adopted the map of this epoch that no quorum can act on an earlier map.
+    /// </summary>
     public static bool IsAdopted(TorcNode node, ulong epoch)
     {
         ClusterView view = node.View;

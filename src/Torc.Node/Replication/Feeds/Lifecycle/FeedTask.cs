@@ -6,12 +6,14 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
-/// <summary>The work that takes a feed out of one state. Its commands are retried until they succeed.</summary>
+/// <summary>
+/// The work that moves a change feed from one lifecycle state to the next. Its commands are retried until they succeed.
+/// </summary>
 internal abstract class FeedTask(Shard shard, FeedDefinition feed)
 {
     private const int RetryMs = 100, WarningIntervalMs = 30_000;
 
-    /// <summary>A command that gets ERR so many times in a row is not just waiting for an outage to end.</summary>
+    /// <summary>After this many ERR replies in a row, a command's failure is considered permanent.</summary>
     private const int RefusalsMax = 20;
 
     private readonly ulong _epoch = shard.View.Map!.Epoch;
@@ -39,12 +41,15 @@ internal abstract class FeedTask(Shard shard, FeedDefinition feed)
             _delayed.Dequeue().Step();
     }
 
-    /// <summary>By default, waits until no transaction of the feed's previous state can find a quorum.</summary>
+    /// <summary>
+    /// Whether the task may start. By default, it waits until no transaction that uses the feed's previous state can
+    /// reach a quorum.
+    /// </summary>
     protected virtual bool MayBegin() => FeedLifecycle.IsAdopted(shard.Node, _epoch);
 
     protected abstract void Begin();
 
-    /// <summary>Returns true if the task continues without a command that cannot succeed.</summary>
+    /// <summary>Called when a command fails permanently. Returns true if the task continues without it.</summary>
     protected virtual bool TrySkip(string command, byte[][] arguments, ReadOnlySpan<byte> reply) => false;
 
     protected static byte[] Number(ulong value) =>

@@ -5,9 +5,11 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 /// <summary>Scans the partitions at QUORUM, and runs <c>command key feed-id</c> for each key that matches.</summary>
-/// <param name="shard">The driver's shard.</param>
+/// <param name="shard">The shard that runs the task.</param>
 /// <param name="feed">The feed.</param>
-/// <param name="database">The number of the database to scan, or the outbox keyspace.</param>
+/// <param name="database">
+/// The number of the database to scan, or the internal keyspace of undelivered feed entries.
+/// </param>
 /// <param name="pattern">A glob pattern.</param>
 /// <param name="command">An internal command.</param>
 internal abstract class KeyWalkTask(Shard shard, FeedDefinition feed, byte database, byte[] pattern, string command)
@@ -21,13 +23,15 @@ internal abstract class KeyWalkTask(Shard shard, FeedDefinition feed, byte datab
     private readonly SortedSet<int> _unfinished = [];
     private int _nextPartition, _commands;
 
-    /// <summary>The next page of a partition is read when all keys of this one are done.</summary>
+    /// <summary>
+    /// One page of scan results. The partition's next page is read when all keys of this one are done.
+    /// </summary>
     private sealed record Page(int Partition, ulong Next)
     {
         public int KeysLeft { get; set; }
     }
 
-    /// <summary>All keys of this many partitions, from the first on, are done.</summary>
+    /// <summary>Reports progress: all partitions below the given number are done.</summary>
     protected abstract void OnWalked(int partitions);
 
     /// <summary>While this is true, only one command runs at a time.</summary>

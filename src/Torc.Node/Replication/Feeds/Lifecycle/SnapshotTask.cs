@@ -5,16 +5,20 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 /// <summary>
-/// Gives every existing key a snapshot entry. The entry passes through the key's outbox, so it has its place among the
-/// key's changes. That also makes it harmless to repeat the keys since the last checkpoint after a crash.
+/// Adds a snapshot entry for every existing key to a change feed. The entry passes through the key's outbox (its queue
+/// of undelivered entries), so it is ordered with the key's changes. That also makes it harmless to repeat the keys
+/// since the last checkpoint after a crash.
 /// </summary>
 internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, feed.Database, [.. Escape(feed.Prefix), (byte)'*'], CaptureCommands.Snapshot)
 {
-    /// <summary>Each checkpoint is a new cluster map.</summary>
+    /// <summary>Checkpoints are infrequent, because each one requires a new cluster map.</summary>
     private const int CheckpointIntervalMs = 10_000;
 
-    /// <summary>With more outboxes on the driver's shard, the snapshot would delay the entries of changes.</summary>
+    /// <summary>
+    /// The snapshot is throttled above this many outboxes on this shard, so that it does not delay the entries of real
+    /// changes.
+    /// </summary>
     private const int OutboxesMax = 2_048;
 
     private long _nextCheckpointMicros;

@@ -1,8 +1,8 @@
 // A shard's part of the barrier that a starting feed must pass before it records changes.
 //
-// A node that knows the feed writes covered keys only in transactions. But an earlier write may still be running, or
-// be stored only as a hint or on a minority. If it surfaced later, it would change a key without an entry. So the
-// feed's driver takes all nodes through two steps, and begins the second when all have finished the first:
+// A node that knows the feed writes its keys only in transactions. But an earlier write may still be running, or be
+// stored only as a hint or on a minority. If it surfaced later, it would change a key without a feed entry. So the
+// driver (StartTask) takes all nodes through two steps, and begins the second when all have finished the first:
 //
 //   Drain   The shard has the map, its earlier operations and write batches have ended, and it has no hints.
 //   Pull    The shard has fetched whatever the other replicas of its partitions have, in repair exchanges.
@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 internal sealed class StartBarrier(Shard shard, CatchUp catchUp)
 {
-    /// <summary>Most exchanges only compare two equal roots, so more can run at once than in a repair.</summary>
+    /// <summary>Most exchanges only compare two equal Merkle roots, so more can run at once than in a repair.</summary>
     private const int ExchangesMax = 32;
 
     private readonly Queue<ushort> _toPull = new();

@@ -6,7 +6,10 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// <summary>Identifies one stream of one feed.</summary>
 internal readonly record struct FeedStreamId(ulong Feed, int Index)
 {
-    /// <summary>The stream of an outbox, or null if its feed is unknown or is being dropped.</summary>
+    /// <summary>
+    /// Returns the stream that receives the entries of an outbox (a key's undelivered feed entries), or null if the
+    /// feed is unknown or is being dropped.
+    /// </summary>
     public static FeedStreamId? OfOutbox(ClusterMap? map, ReadOnlySpan<byte> outbox) =>
         FeedKeys.TryParseOutbox(outbox, out ulong id, out ReadOnlySpan<byte> key)
         && map?.Feeds.Find(id) is { IsCapturing: true } feed

@@ -3,7 +3,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Tells a relay that a replica has entries in an outbox. It is only a hint, and may be lost, repeated or outdated.
+/// Reports that a key's outbox (its undelivered change feed entries) is not empty. A replica sends it to the relay,
+/// which moves the entries into the feed's stream. It is advisory, and may be lost, repeated or outdated.
 /// <code>version 16 | bytes u32 | key</code>
 /// </summary>
 internal readonly record struct OutboxReport(Version Version, int Bytes, byte[] Key)

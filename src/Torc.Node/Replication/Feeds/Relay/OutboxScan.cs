@@ -6,8 +6,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Scans the partitions in which the store counts more outboxes than the <see cref="OutboxTracker"/> does. That happens
-/// after a restart, and when the tracker has been full.
+/// Finds the outboxes (rows with a key's undelivered change feed entries) that the <see cref="OutboxTracker"/> is
+/// missing, by scanning the partitions in which the store counts more than the tracker does. That happens after a
+/// restart, and when the tracker has been full.
 /// </summary>
 internal sealed class OutboxScan(Shard shard, OutboxTracker tracker) : IScanVisitor, IResumable
 {

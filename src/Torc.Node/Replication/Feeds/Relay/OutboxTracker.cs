@@ -1,4 +1,5 @@
-// Knows which of a shard's outboxes have entries, and reports them to the relays of their streams.
+// Tracks a shard's nonempty outboxes, and reports them to their relays. An outbox is the row that holds a key's
+// undelivered change feed entries, and a relay moves those entries into one of the feed's streams.
 //
 // One replica reports an outbox as soon as it changes. Every replica repeats the report for as long as it has entries,
 // so the relay finds the outbox if any replica does, whichever nodes have failed or missed the write. Nothing here is
@@ -17,7 +18,9 @@ internal sealed class OutboxTracker(Shard shard)
 {
     private const int RepeatMs = 400, RepeatsPerTickMax = 2_048, RepairsMax = 32;
 
-    /// <summary>A relay that has emptied no outbox for so long has failed, so waiting for it would not help.</summary>
+    /// <summary>
+    /// A relay that has emptied no outbox within this time is presumed failed, so delaying writes would not help.
+    /// </summary>
     private const int ProgressMs = 500;
 
     /// <summary>Writes are refused at this multiple of the backlog at which they are delayed.</summary>
@@ -46,12 +49,12 @@ internal sealed class OutboxTracker(Shard shard)
         && _backlogs.TryGetValue(stream, out Backlog? backlog) && backlog.Count >= BacklogMax
         && backlog.EmptiedMicros > shard.Deadline(-shard.View.WithRoundTrips(ProgressMs, 4));
 
-    /// <summary>Whether so many keys wait for a key's stream that writes must be refused. Thread-safe.</summary>
+    /// <summary>Whether the backlog of a key's stream is so large that writes must be refused. Thread-safe.</summary>
     public bool IsOverflowing(FeedDefinition feed, ReadOnlySpan<byte> key) =>
         Volatile.Read(ref _overflowing) is [_, ..] streams
         && streams.Contains(new FeedStreamId(feed.Id, FeedKeys.StreamOf(feed, key)));
 
-    /// <summary>The row of an outbox was stored or found. This does not use the store.</summary>
+    /// <summary>Records an outbox row that was stored or scanned. It does not call the store.</summary>
     public void OnRow(in RecordKey key, in RowView row)
     {
         LinkedListNode<Tracked>? node = _byHash.GetValueOrDefault(key.Hash);
@@ -68,7 +71,9 @@ internal sealed class OutboxTracker(Shard shard)
         _changed.Add(outbox);
     }
 
-    /// <summary>Reports the outboxes that have changed in this turn, if that is this replica's task.</summary>
+    /// <summary>
+    /// Reports the outboxes that have changed since the last call, if this replica is their first reporter.
+    /// </summary>
     public void ReportChanges()
     {
         if (!HasChanges)
@@ -136,7 +141,10 @@ internal sealed class OutboxTracker(Shard shard)
             shard.Transactions.Rescan();
     }
 
-    /// <summary>Rows also vanish without a write, for example when their partition moves away.</summary>
+    /// <summary>
+    /// Whether an outbox no longer needs tracking. Rows can vanish without a write, for example when their partition
+    /// moves away.
+    /// </summary>
     private bool IsGone(Tracked outbox)
     {
         var key = new RecordKey(FeedKeys.OutboxKeyspace, outbox.Partition, outbox.Hash, outbox.Report.Key);

@@ -2,7 +2,10 @@ using Torc.Node.Replication.Commits;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-/// <summary>A reported outbox in the queue, the batch or the fallback of its <see cref="StreamRelay"/>.</summary>
+/// <summary>
+/// An outbox (a key's undelivered change feed entries) that a <see cref="StreamRelay"/> has yet to move into the feed's
+/// stream. It is in the relay's queue, its current write batch or its fallback.
+/// </summary>
 internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
 {
     public ClaimedKey Id => id;
@@ -12,13 +15,15 @@ internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
 
     public byte[] Key => Report.Key;
 
-    /// <summary>The batches in a row that could not move it.</summary>
+    /// <summary>The number of consecutive batches that failed to move this outbox.</summary>
     public int Failures { get; set; }
 
-    /// <summary>The current batch claims it, and waits until it is free.</summary>
+    /// <summary>
+    /// Whether the current batch reserves this outbox and waits for it, instead of skipping it when it is busy.
+    /// </summary>
     public bool IsClaimed { get; set; }
 
-    /// <summary>The version in which the current batch has found it empty, or empties it. Otherwise none.</summary>
+    /// <summary>The row version that the current batch has found empty or is emptying, or none.</summary>
     public Version Emptied { get; set; }
 
     /// <summary>Takes the outboxes for one transaction from a queue, and at least one if there is any.</summary>

@@ -1,8 +1,9 @@
-// One write batch that moves the entries of many outboxes into a stream, over all its attempts.
+// One write batch, over all its attempts, that moves the entries of many outboxes into a change feed's stream. An
+// outbox is the row that holds a key's undelivered entries. The batch works on copies of other shards' rows.
 //
 // It is not a TransactionSeries, because a transaction waits for all of its keys, and one hot or locked key would then
-// stall the feed. This batch leaves out an outbox that is in use. The next batch claims that outbox, and waits briefly
-// for its turn, so a hot key cannot starve either.
+// stall the feed. This batch leaves out an outbox that is in use. The next batch claims that outbox (KeyClaims), and
+// waits briefly until it is free, so a hot key cannot starve either.
 
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
@@ -19,7 +20,8 @@ internal sealed class RelayBatch(Shard shard, StreamRelay relay)
     private const int OutboxWaitMs = 20, CommitMsMax = 100;
 
     /// <summary>
-    /// The first abort claims the refused outboxes, and the second one all. Later ones leave the refused outboxes out.
+    /// After the first abort, the batch claims the refused outboxes, and after the second all of them. After further
+    /// aborts, it leaves the refused outboxes out.
     /// </summary>
     private const int AbortsToClaimAll = 2, AbortsMax = 6;
 
@@ -47,7 +49,10 @@ internal sealed class RelayBatch(Shard shard, StreamRelay relay)
 
     private long PhaseMs => (shard.Now.MonotonicMicros - _sinceMicros) / Instant.MicrosPerMs;
 
-    /// <summary>A hold that has made no claim began before this batch, and a commit would abort it.</summary>
+    /// <summary>
+    /// Whether a transaction has a hold on the stream (a lock at its coordinator) without a claim. That transaction
+    /// began before this batch, and a commit would abort it.
+    /// </summary>
     private bool IsStreamHeld => shard.Gate.HolderOf(relay.Id.GateKey) is LockOperation
         && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, Youngest, own: Claimants.Hold, others: Claimants.None);
 

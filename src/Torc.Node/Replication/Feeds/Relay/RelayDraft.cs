@@ -7,8 +7,9 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Builds the rows of a <see cref="RelayBatch"/> on a <see cref="Workspace"/>. Each outbox counts as a transaction of
-/// its own there, so one that is in use can be left out. Call <see cref="Clear"/> before anything else uses the shard.
+/// Builds the rows of a <see cref="RelayBatch"/>, which moves change feed entries from per-key outbox rows into a
+/// stream, on a <see cref="Workspace"/>. Each outbox counts as a separate transaction there, so an outbox that is in
+/// use can be left out. Call <see cref="Clear"/> before anything else uses the shard.
 /// </summary>
 internal sealed class RelayDraft(Shard shard)
 {
@@ -21,10 +22,10 @@ internal sealed class RelayDraft(Shard shard)
 
     public bool HasEntries => _entries.Length > 0;
 
-    /// <summary>The copy that the last key is waiting for, if any.</summary>
+    /// <summary>The row that must still be fetched from another shard for the last key, if any.</summary>
     public FetchedRow? Missing => _workspace.MissingRows.FirstOrDefault();
 
-    /// <summary>What is in the way of using a key.</summary>
+    /// <summary>Returns the obstacle that prevents the use of a key, if there is one.</summary>
     public Obstacle Check(byte place, byte[] key, Version priority)
     {
         _workspace.Priority = priority;
@@ -81,7 +82,7 @@ internal sealed class RelayDraft(Shard shard)
     private bool TryTake(PendingOutbox outbox, TransactionRow row)
     {
         Version version = row.Base!.Value.ReadVersion;
-        // An only replica is never stale, and may keep no tombstone that would show the version.
+        // A sole replica is never stale, and may keep no tombstone that would show the version.
         if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
             version = outbox.Report.Version;
         int bytesMax = RelaySteps.BytesMaxOf(shard);

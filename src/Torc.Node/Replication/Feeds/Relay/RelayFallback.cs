@@ -5,11 +5,12 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Moves the outboxes that a <see cref="RelayBatch"/> cannot, with an ordinary transaction that may take holds.
+/// Moves the outboxes (a key's undelivered change feed entries) that a <see cref="RelayBatch"/> has failed to move into
+/// the stream. It uses an ordinary transaction, which may lock its keys pessimistically.
 /// </summary>
 /// <remarks>
-/// That transaction keeps the stream while it waits for an outbox, so each outbox is first read from a quorum. The read
-/// also repairs stale replicas, and shows whether a report was outdated.
+/// That transaction keeps the stream locked while it waits for an outbox, so each outbox is first read from a quorum.
+/// The read also repairs stale replicas, and shows whether the outbox is already empty.
 /// </remarks>
 internal sealed class RelayFallback(Shard shard, StreamRelay relay)
 {

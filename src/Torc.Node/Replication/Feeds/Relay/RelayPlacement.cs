@@ -5,7 +5,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-/// <summary>Chooses the nodes that report and relay. The choice affects only speed, so nodes may disagree.</summary>
+/// <summary>
+/// Chooses the node that reports a nonempty outbox (a key's undelivered change feed entries), and the relay node that
+/// moves the entries into the stream. The choice affects only speed, so nodes may disagree.
+/// </summary>
 internal static class RelayPlacement
 {
     public static ushort PartitionOf(Shard shard, ReadOnlySpan<byte> key) =>
@@ -21,7 +24,9 @@ internal static class RelayPlacement
             ? relay
             : CoordinatorOf(shard, partition);
 
-    /// <summary>A batch with a key of a partition that has no majority could only fail.</summary>
+    /// <summary>
+    /// Whether a majority of the partition's replicas is healthy. Otherwise a batch with any of its keys would fail.
+    /// </summary>
     public static bool HasMajority(Shard shard, ushort partition)
     {
         int healthy = 0;

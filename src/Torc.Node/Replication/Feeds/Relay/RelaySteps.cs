@@ -3,15 +3,21 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-/// <summary>The internal commands of the relay. Their handlers are next to the other stream commands.</summary>
+/// <summary>
+/// The internal commands that move change feed entries from outboxes (per-key lists of undelivered entries) into a
+/// stream. Their handlers are next to the other stream commands.
+/// </summary>
 internal static class RelaySteps
 {
-    /// <summary><c>outbox bytes</c>: the oldest entries that fit, or the first (<see cref="PeekedEntries"/>).</summary>
+    /// <summary>
+    /// <c>outbox bytes</c>: returns the oldest entries that fit in the size, and at least one
+    /// (<see cref="PeekedEntries"/>).
+    /// </summary>
     public const string Peek = "torc.feed.peek";
 
     /// <summary>
-    /// <c>stream feed-id bytes</c>: applies the retention limits, leaving room for so many bytes. Returns the number of
-    /// entries that it has removed.
+    /// <c>stream feed-id bytes</c>: applies the retention limits, leaving room for the given number of bytes. Returns
+    /// the number of entries that it has removed.
     /// </summary>
     public const string Trim = "torc.feed.trim";
 

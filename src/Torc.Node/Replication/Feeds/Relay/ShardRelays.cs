@@ -1,4 +1,5 @@
-// Moves the entries of outboxes into the streams of their feeds. docs/internals/feeds.md explains the design.
+// Moves change feed entries from outboxes into the streams of their feeds. An outbox is the row to which a write
+// appends its key's entries. docs/internals/feeds.md explains the design.
 //
 // Replicas report their outboxes (OutboxTracker) to the coordinator of the stream, which queues them (StreamRelay) and
 // moves many at once in one write batch (RelayBatch). That batch is atomic and validates what it has read, so lost
@@ -27,7 +28,10 @@ internal sealed class ShardRelays
 
     public OutboxTracker Outboxes { get; }
 
-    /// <summary>All relays of the shard share it, because a draft does not outlast the call that makes it.</summary>
+    /// <summary>
+    /// The scratch space for building batches. All relays of the shard share it, because each uses it only within one
+    /// call.
+    /// </summary>
     public RelayDraft Draft => field ??= new RelayDraft(_shard);
 
     /// <summary>The shard has adopted a new map.</summary>
@@ -67,7 +71,7 @@ internal sealed class ShardRelays
         relay.Add(report);
     }
 
-    /// <summary>Called at the end of a turn, when no draft is open.</summary>
+    /// <summary>Continues the relays. Called after each batch of inputs, when no transaction is being built.</summary>
     public void Advance()
     {
         Outboxes.ReportChanges();

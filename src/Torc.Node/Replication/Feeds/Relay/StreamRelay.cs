@@ -9,17 +9,20 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Queues the outboxes of one stream, and runs one <see cref="RelayBatch"/> at a time, so batches grow with the load.
-/// It may forget any outbox, because the replicas repeat their reports.
+/// Queues the outboxes (per-key rows of undelivered change feed entries) for one stream, and moves their entries with
+/// one <see cref="RelayBatch"/> at a time, so batches grow with the load. It may forget any outbox, because the
+/// replicas repeat their reports.
 /// </summary>
 internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
 {
     private const int PendingMax = 65_536, OutboxesPerBatchMax = 1_024;
 
-    /// <summary>After so many failures, an outbox goes to the <see cref="RelayFallback"/>.</summary>
+    /// <summary>After this many failures, an outbox goes to the <see cref="RelayFallback"/>.</summary>
     private const int FailuresMax = 3;
 
-    /// <summary>The pause after a batch gives the consumers a turn. It doubles with each batch that fails.</summary>
+    /// <summary>
+    /// The pause after a batch, which lets consumers use the stream. It doubles with each batch that fails.
+    /// </summary>
     private const int PauseMs = 2, PauseShiftMax = 7;
 
     /// <summary>Every batch trims the stream. An idle stream is trimmed this often within its maximum age.</summary>
@@ -46,7 +49,10 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
 
     public bool IsIdle => _isStopped || (_pending.Count == 0 && _batch is null);
 
-    /// <summary>Any replica of the stream relays what it is sent, because the reporter may not reach another.</summary>
+    /// <summary>
+    /// Whether this shard may relay. Any in-sync replica of the stream acts on the reports that it gets, because their
+    /// sender may be unable to reach another replica.
+    /// </summary>
     public bool CanRun => !_isStopped && shard.View is { Refusal: null, ClockIsTrusted: true }
         && shard.IsReplicaOf(Id.Partition) && shard.IsInSync(Id.Partition);
 
@@ -73,7 +79,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
     {
         if (_batch is null && CanRun && shard.View.Map!.PolicyAt(feed.Place) == KeyspacePolicy.Linearizable)
         {
-            // Transactions in such a database always take holds.
+            // Transactions in a linearizable database always lock their keys first, which only the fallback does.
             while (_queue.TryPeek(out PendingOutbox? next) && Fallback.TryAdd(next))
                 _queue.Dequeue();
             return;
@@ -81,7 +87,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
         if (_batch is null && _queue.Count > 0 && MayBegin())
             _batch = new RelayBatch(shard, this);
         _batch?.Advance();
-        // Nothing else may give the shard a turn before its next tick.
+        // Request a wake-up, because the shard might otherwise stay idle until its next tick.
         if (_batch is not null || _queue.Count == 0 || _hasAlarm)
             return;
         _hasAlarm = true;
@@ -115,7 +121,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
         return taken;
     }
 
-    /// <summary>Takes back an outbox that was dealt with. It is queued again if it has, or may have, more.</summary>
+    /// <summary>Finishes a processed outbox, or queues it again if it may have more entries.</summary>
     public void OnDone(PendingOutbox outbox, Version emptied)
     {
         outbox.Failures = 0;

@@ -7,8 +7,8 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 /// <summary>
 /// The coalescing state of one hot key on its clients' node: a <see cref="SharedReads"/> for each consistency level,
-/// and a <see cref="KeyLane"/> that orders its writes. <see cref="CoalescedKeys"/> reuses the object once the key has
-/// cooled and has no requests in progress.
+/// and a lane (<see cref="KeyLane"/>), the queue that orders and batches its writes. <see cref="CoalescedKeys"/> reuses
+/// the object once the key is no longer hot and has no requests in progress.
 /// </summary>
 internal sealed class CoalescedKey
 {
@@ -29,22 +29,22 @@ internal sealed class CoalescedKey
 
     public CoalescedKeys All { get; }
 
-    /// <summary>See <see cref="Request.GateKey"/>.</summary>
+    /// <summary>A hash of the database and the key (<see cref="Request.GateKey"/>).</summary>
     public ulong Id { get; private set; }
 
     public byte Keyspace { get; private set; }
 
     public ReadOnlySpan<byte> Name => _name.Written;
 
-    /// <summary>It is to <see cref="Advance"/> in this turn.</summary>
+    /// <summary>Whether the key is scheduled for a call to <see cref="Advance"/>.</summary>
     public bool IsDue { get; set; }
 
     public bool HasChanges => _lane.HasChanges;
 
-    /// <summary>Its lane is open, and is to stay so.</summary>
+    /// <summary>Whether the key is still hot for writes, so that its lane must stay open.</summary>
     private bool WantsLane => Shard.Now.MonotonicMicros < _changesHotUntilMicros;
 
-    /// <summary>Sessions may leave the order of their requests to the lane.</summary>
+    /// <summary>Whether sessions may rely on the lane to order their requests.</summary>
     public bool OffersLane => WantsLane && !_lane.IsCrowded;
 
     public void Assign(Request request)
@@ -55,8 +55,8 @@ internal sealed class CoalescedKey
     }
 
     /// <summary>
-    /// Whether a request is for this key. One for another key with the same hash keeps its order in the lane, and
-    /// shares nothing.
+    /// Whether a request is for this key. A request for another key with the same hash is ordered by the lane too, but
+    /// is never coalesced.
     /// </summary>
     public bool Is(Request request) => request.Keyspace == Keyspace && request.Key.SequenceEqual(Name);
 
@@ -70,7 +70,7 @@ internal sealed class CoalescedKey
         _lane.Open();
     }
 
-    /// <summary>A request of this node's client has reached the shard.</summary>
+    /// <summary>Handles a local client's request for the key.</summary>
     public void Take(Request request)
     {
         if (request.IsAhead)
@@ -83,7 +83,7 @@ internal sealed class CoalescedKey
             Shard.RouteNew(request);
     }
 
-    /// <summary>Runs a read that nothing is in front of.</summary>
+    /// <summary>Runs a read that does not have to wait for an earlier request, sharing it if possible.</summary>
     public void Read(Request read)
     {
         bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read) && SharedReads.IsWorthIt(Shard, read) && Is(read);
@@ -91,7 +91,7 @@ internal sealed class CoalescedKey
             Shard.Route(read);
     }
 
-    /// <summary>All requests on the key that the shard has not answered, but those that wait in the lane.</summary>
+    /// <summary>Returns the shard's unanswered requests on the key, except those that wait in the lane.</summary>
     public IEnumerable<Request> RequestsInProgress() => Shard.Operations.RequestsOn(Id)
         .Concat(Shard.Queues.RequestsOn(Id))
         .Concat(_reads.SelectMany(static reads => reads?.Waiting ?? []));
@@ -109,7 +109,9 @@ internal sealed class CoalescedKey
             reads?.BeginRound();
     }
 
-    /// <summary>Forgets the key, unless it is hot or something of it is under way.</summary>
+    /// <summary>
+    /// Resets this object for reuse. Returns false if the key is still hot or has requests in progress.
+    /// </summary>
     public bool TryEnd()
     {
         if (IsDue || !_lane.IsUnused || Shard.Now.MonotonicMicros < _readsHotUntilMicros || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
@@ -121,8 +123,8 @@ internal sealed class CoalescedKey
     }
 
     /// <summary>
-    /// Makes a request stand for many. It has the levels of one of them, and goes the ways of that one's client. Its
-    /// arguments are still to be added.
+    /// Initializes a request that represents many. It takes its consistency levels, protocol and session from one of
+    /// them. The caller adds the arguments.
     /// </summary>
     public void Prepare(Request shared, Request one, CommandSpec spec, CommandKind kind, IReplyListener taker)
     {

@@ -18,12 +18,13 @@ public readonly record struct CoalescingCounts(int Keys, long Reads, long Writes
 
 /// <summary>
 /// The keys of a shard that are hot because of this node's own clients, as <see cref="HotKeySampler"/> reports them.
-/// Their requests are taken here before <see cref="Operations.RequestRouting"/>, and combined by a
-/// <see cref="CoalescedKey"/>.
+/// Their requests are intercepted before <see cref="Operations.RequestRouting"/>, and combined by a
+/// <see cref="CoalescedKey"/>. A key that is hot for writes also has a lane, a queue that orders and batches its
+/// requests.
 /// </summary>
 /// <remarks>
-/// Waiting requests continue at the end of a turn. That way all requests of the turn travel together, and none starts
-/// from inside the operation that has just ended.
+/// Waiting requests continue at the end of a turn (the shard's handling of one batch of inputs). That way all requests
+/// of the turn are sent together, and none starts from inside the operation that has just ended.
 /// </remarks>
 internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
 {
@@ -40,17 +41,20 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     private (ulong Turn, ulong GateKey, int Count) _burst;
 
     /// <summary>
-    /// By a part of its id: a key whose lane is open. Sessions read it from their threads, and it may be wrong by the
-    /// time their request comes.
+    /// A direct-mapped table of the hashes of keys whose lane is open. Sessions read it from their own threads, so an
+    /// entry may be outdated by the time that their request arrives.
     /// </summary>
     private readonly ulong[] _lanes = new ulong[LanesMax];
 
     public bool IsEmpty => _byId.Count == 0;
 
-    /// <summary>Of the replies that one round or wave gives, all in one turn. Further reads take the next.</summary>
+    /// <summary>
+    /// The limit on the replies that one shared read or write batch produces in a turn. Further reads wait for the next
+    /// one.
+    /// </summary>
     public int SharedBytesMax => shard.Options.ReplyBytesMax / SharedOneIn;
 
-    /// <summary>Read from anywhere.</summary>
+    /// <summary>The coalescing statistics. Thread-safe.</summary>
     public CoalescingCounts Counts => _coalesced with { Keys = _all.Count };
 
     /// <summary>Whether the shard is ready to keep the requests on a key in order. Any thread may ask.</summary>
@@ -71,7 +75,9 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
             && CommandSeries.MayRun(shard, request);
     }
 
-    /// <summary>Makes a key hot if its requests keep waiting for each other, which a lane would spare them.</summary>
+    /// <summary>
+    /// Marks a key as hot if its pipelined requests keep waiting for each other, which a lane would avoid.
+    /// </summary>
     public void OnDelayed(Request request)
     {
         if (request.Call is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
@@ -94,7 +100,9 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
             Volatile.Write(ref _lanes[key.Id % LanesMax], key.Id);
     }
 
-    /// <summary>False: the request is to go the usual way.</summary>
+    /// <summary>
+    /// Takes over a request for a coalesced key. Returns false if the request must be routed normally.
+    /// </summary>
     public bool TryTake(Request request)
     {
         CoalescedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.IsAhead ? Add(request) : null);
@@ -105,7 +113,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
         return true;
     }
 
-    /// <summary>The key has something to do before the turn ends.</summary>
+    /// <summary>Schedules the key to advance at the end of this turn.</summary>
     public void Wake(CoalescedKey key)
     {
         if (key.IsDue)
@@ -146,7 +154,10 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     private bool IsUsedByGroups(ulong gateKey) => shard.Commits.Claims.HasGroup(gateKey)
         || (!shard.Node.Routes.IsEmpty && shard.Node.Routes.Find(gateKey) is { IsBusy: true });
 
-    /// <summary>Half of the lanes are left for the sampler's keys.</summary>
+    /// <summary>
+    /// Whether a key that the sampler did not report may be coalesced. Half of the capacity is reserved for the
+    /// sampler's keys.
+    /// </summary>
     private bool HasRoomFor(Request request) =>
         _all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey);
 

@@ -1,4 +1,4 @@
-// A batch of requests for a hot key that a KeyLane sends together.
+// A batch of requests for a hot key, which the key's queue (its KeyLane) sends together.
 //
 //   plain writes      Only the last one is sent. The others count as applied just before it, and share its outcome.
 //                     If other nodes write the key too, a replica sends it as a read-modify-write.
@@ -28,12 +28,12 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private readonly Request _shared = new(); // a sum of increments, or a copy of the last write
     private readonly List<Waiter> _members = [];
     private readonly ByteWriter _reply = new(0);
-    private Request? _last; // change
-    private Request? _leader; // travels for all
-    private long _shownBytes; // about what its reads are answered
+    private Request? _last; // the last write in the batch
+    private Request? _leader; // the request that is sent on behalf of all
+    private long _shownBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
     private bool _isReady;
-    private bool _isContended; // a write was outranked: other nodes stamp the key, too
+    private bool _isContended; // a write was superseded, so other nodes write the key too
 
     public bool IsEmpty => _members.Count == 0;
 
@@ -46,21 +46,28 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         _ => false,
     };
 
-    /// <summary>False: the only copy is here, or subscribers are to hear of each change.</summary>
+    /// <summary>
+    /// Whether coalescing writes is useful. It is not if this node has the only replica, or if keyspace notifications
+    /// must report every write.
+    /// </summary>
     public static bool IsWorthIt(Shard shard, Request request) => !IsListenedTo(shard) && shard.View.Map is { Nodes.Count: > 1 } map
         && (map.ReplicasPerPartition > 1 || !map.IsReplica(request.Partition, shard.View.Self));
 
     public static bool IsUnknown(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
 
-    /// <summary>The lane opens anew.</summary>
+    /// <summary>Forgets earlier contention when the lane reopens.</summary>
     public void Forget() => _isContended = false;
 
-    /// <summary>The first change decides what the wave takes.</summary>
+    /// <summary>Adds a request if it is compatible with the batch, whose kind the first write determines.</summary>
     public bool TryAdd(in Waiter waiter)
     {
         Request request = waiter.Request;
         bool isRead = request.Kind == CommandKind.Read;
-        bool mayMerge = !waiter.IsAlone && (isRead ? _last is not null && _shownBytes < key.All.SharedBytesMax && DeterminesRead(_last, request) : MayMerge(request)) && key.Is(request);
+        bool mayMerge = !waiter.IsAlone
+            && (isRead
+                ? _last is not null && _shownBytes < key.All.SharedBytesMax && DeterminesRead(_last, request)
+                : MayMerge(request))
+            && key.Is(request);
         if (_last is null && !isRead)
             _isMerged = mayMerge && !IsListenedTo(Shard);
         else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
@@ -112,8 +119,13 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         _isReady = isReady;
     }
 
-    /// <summary>The leader was answered in this turn, so it still has its arguments.</summary>
-    /// <param name="waiting">Gets back, in front, those that have to find out for themselves.</param>
+    /// <summary>
+    /// Answers the members from the leader's reply. It must run before the shard releases that reply, while the leader
+    /// still has its arguments.
+    /// </summary>
+    /// <param name="waiting">
+    /// The lane's queue. Members that must be retried individually are inserted at its front.
+    /// </param>
     public void End(List<Waiter> waiting)
     {
         ReadOnlySpan<byte> reply = _reply.Written;
@@ -121,14 +133,17 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             AnswerDone(reply);
         else if (IsUnknown(reply))
             AnswerUnknown(reply);
-        else // nothing was applied, and the cause may be the leader's alone
+        else // nothing was applied, and the error may apply only to the leader
             waiting.InsertRange(0, _members.Where(member => member.Request != _leader).Select(static member => member with { IsAlone = true }));
         (_leader, _shared.Session) = (null, null);
         _members.Clear();
         _reply.Clear();
     }
 
-    /// <summary>In full storage a shorter write may fit although the write that it replaces does not.</summary>
+    /// <summary>
+    /// Whether merging could hide an error: when storage is full, a shorter write may fit although the write that it
+    /// replaces would not.
+    /// </summary>
     private bool MayHideRefusal(Request write) =>
         write.Arguments.ArgumentBytes < _last!.Arguments.ArgumentBytes && Shard.IsStorageFull();
 
@@ -136,7 +151,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic | KeyEventKinds.Overwritten)) != 0;
 
     /// <summary>
-    /// Whether a change tells what a read right behind it finds. A deadline that is given as a date may have passed.
+    /// Whether a write determines the result of the read that follows it. A write with an absolute expiry time does
+    /// not, because that time may have passed.
     /// </summary>
     private static bool DeterminesRead(Request change, Request read) =>
         read.Spec.Has(CommandTraits.ReturnsString)
@@ -202,7 +218,10 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         return first == Router.None || Shard.IsRemote(map, (ushort)first) ? Router.None : first;
     }
 
-    /// <summary>Reads, too: run now, one might see a write that its connection sent behind it.</summary>
+    /// <summary>
+    /// Sends the TIMEOUT error to all members. That includes the reads, because a read that ran now might see a later
+    /// write of its own connection.
+    /// </summary>
     private void AnswerUnknown(ReadOnlySpan<byte> reply)
     {
         foreach (Waiter member in _members)

@@ -41,7 +41,7 @@ internal sealed class CommandSeries : TransactionSeries
         && !ReferenceEquals(request.Spec.Name, LockCommands.Rewrite) // it must send the whole row, not a patch
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
         && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.Homes)
-        && request.Session?.Broker.Reads is null; // NOLOOP needs to know the author of each write
+        && request.Session?.Broker.Reads is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.
 
     public override void DeclareKeys(int index, Workspace workspace)
     {

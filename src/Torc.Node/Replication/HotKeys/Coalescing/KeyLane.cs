@@ -1,4 +1,4 @@
-// Orders the requests for a hot key that is being written, on the node of their clients.
+// A lane is the queue that orders the requests for a hot key that is being written, on the node of their clients.
 //
 // Writes leave in batches (CoalescedWrites), one batch at a time, and new writes wait for the next one. Only batches
 // that run as a CommandSeries may overlap, if they are from different connections. A read leaves immediately, unless
@@ -29,26 +29,26 @@ internal sealed class KeyLane : IReplyListener
         "UNAVAILABLE earlier commands on this key did not finish in time, so this command was not run; try again, and "
         + "check torc status for nodes that are down";
 
-    /// <summary>What one connection has on the key.</summary>
+    /// <summary>One connection's outstanding requests on the key.</summary>
     private struct Line
     {
-        public int Reads; // under way, beside any wave
-        public int Queued; // all others: they wait, or are in the wave
-        public int InSeries; // those of them that are in a CommandSeries
-        public long StaysIn; // the last scan in which one of them had to stay
-        public long GoesIn; // the same of one that joined the wave
+        public int Reads; // reads in flight outside the batch
+        public int Queued; // all other requests, whether waiting or in the batch
+        public int InSeries; // the queued requests that are in a CommandSeries
+        public long StaysIn; // the last scan in which a request had to keep waiting
+        public long GoesIn; // the last scan in which a request joined the batch
     }
 
     private readonly CoalescedKey _key;
     private readonly CoalescedWrites _batch;
     private readonly List<Waiter> _waiting = [];
-    private readonly List<Waiter> _behind = []; // during a scan: of lines that have had their turn
+    private readonly List<Waiter> _behind = []; // in a scan, waiters of connections that are already in the batch
     private readonly List<Request> _freed = [];
     private readonly Dictionary<Session, Line> _lines = [];
     private long _scans;
-    private long _movedMicros; // when a change last ended in time
-    private bool _mayGo; // something that waits may have become free since the last scan
-    private int _writesInFlight; // changes
+    private long _movedMicros; // when a write last finished without a timeout
+    private bool _mayGo; // a waiter may have become runnable since the last scan
+    private int _writesInFlight;
     private readonly SeriesListener _series;
 
     public KeyLane(CoalescedKey key)
@@ -62,15 +62,20 @@ internal sealed class KeyLane : IReplyListener
 
     public bool HasChanges => _writesInFlight > 0 || _series.InFlight > 0 || !_batch.IsEmpty || _waiting.Count > 0;
 
-    /// <summary>Sessions had better keep what they can hold back: there it takes no place.</summary>
+    /// <summary>
+    /// Whether the queue is so long that sessions should hold back their requests instead of adding to it.
+    /// </summary>
     public bool IsCrowded => _waiting.Count >= Shard.Options.WaitersPerKeyMax;
 
-    /// <summary>It waits for no reply either.</summary>
+    /// <summary>Whether the lane is closed and waits for no replies.</summary>
     public bool IsUnused => !IsOpen && _lines.Count == 0;
 
     private Shard Shard => _key.Shard;
 
-    /// <summary>What ends a unit of commands has its key already, and a wave may wait for it.</summary>
+    /// <summary>
+    /// Whether a request must pass through the lane. A transaction's commit bypasses it, because the transaction has
+    /// already locked the key, and a batch may be waiting for it.
+    /// </summary>
     public static bool IsInOrder(Request request) =>
         request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
 
@@ -110,7 +115,7 @@ internal sealed class KeyLane : IReplyListener
         _key.Wake();
     }
 
-    /// <summary>The lane is to hear of the reply to a request that is about to leave.</summary>
+    /// <summary>Registers the lane for the reply to a request that is about to be sent.</summary>
     public void Await(Request request)
     {
         request.ReplyListener = this;
@@ -119,7 +124,7 @@ internal sealed class KeyLane : IReplyListener
 
     /// <summary>
     /// Like <see cref="Await"/>, for a member of a <see cref="CommandSeries"/>. It delays only its own connection,
-    /// because the key's home forms the groups, and a second wait here would halve their size.
+    /// because the shard that runs the series forms its own batches, and a second wait here would halve their size.
     /// </summary>
     public void AwaitInSeries(Request request)
     {
@@ -143,7 +148,7 @@ internal sealed class KeyLane : IReplyListener
             _key.Wake();
     }
 
-    /// <summary>A request is answered.</summary>
+    /// <summary>Removes an answered request from its connection's counts.</summary>
     public void Leave(Request request, bool wasQueued = true)
     {
         ref Line line = ref LineOf(request.Session!);
@@ -189,8 +194,8 @@ internal sealed class KeyLane : IReplyListener
     }
 
     /// <summary>
-    /// They have waited for longer than one wave can take, and none has ended in time. A long pipeline that goes on is
-    /// not late.
+    /// Refuses the requests that have waited longer than one batch can take, unless a write has finished in that time.
+    /// A long pipeline that makes progress is therefore not refused.
     /// </summary>
     private void RefuseLate()
     {
@@ -205,8 +210,8 @@ internal sealed class KeyLane : IReplyListener
     }
 
     /// <summary>
-    /// Makes the next wave, and frees the reads that have no change of their connection in front of them. What stays
-    /// keeps all behind it in its line.
+    /// Builds the next batch, and releases the reads that follow no pending write of their connection. A request that
+    /// must keep waiting blocks all later requests of its connection.
     /// </summary>
     private void Scan()
     {

@@ -16,7 +16,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     private readonly ByteWriter _reply = new(0);
     private readonly ByteWriter _row = new(0);
     private Version _version;
-    private ulong _digest; // 0, with no bytes, is the row of a key that was never written
+    private ulong _digest; // 0 for a key that was never written
 
     public bool IsFree { get; private set; } = true;
 
@@ -24,16 +24,18 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
 
     public ReadOnlySpan<byte> Reply => _reply.Written;
 
-    /// <summary>See <see cref="IReplyListener.OnReply"/>.</summary>
+    /// <summary>
+    /// Whether the reply may be sent without waiting for the log. See <see cref="IReplyListener.OnReply"/>.
+    /// </summary>
     public bool IsReady { get; private set; }
 
-    /// <summary>So many reads had come when it began.</summary>
+    /// <summary>The number of reads that had arrived when the round began. The round may answer only those.</summary>
     public long Covers { get; private set; }
 
-    /// <summary>Its reply is that of each of its reads.</summary>
+    /// <summary>Whether the round runs the client's own command, so that all its reads get the same reply.</summary>
     public bool IsByCommand { get; private set; }
 
-    /// <summary>The request that is to be routed.</summary>
+    /// <summary>Starts the round, and returns the request for the caller to route.</summary>
     public Request Begin(Request first, long covers, bool isByCommand)
     {
         (IsFree, Covers, IsByCommand) = (false, covers, isByCommand);
@@ -54,7 +56,8 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     }
 
     /// <summary>
-    /// The row that the level agreed on, and the coordinator's time. False: it is too large to be sent here.
+    /// Gets the row that met the consistency level, and the coordinator's time. Returns false if the row was too large
+    /// to send.
     /// </summary>
     public bool TryRow(out RowView row, out long wallMs)
     {

@@ -32,7 +32,7 @@ public static class RoundCommand
         OnRead = OnRead,
         Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
         Keys = KeyPositions.One,
-        Summary = "A row, unless the asker has it.",
+        Summary = "Returns a row, unless the requester has it cached.",
     };
 
     internal static void Write(Request to, ReadOnlySpan<byte> key, ulong digest)
@@ -44,7 +44,7 @@ public static class RoundCommand
         to.Arguments.Add(kept);
     }
 
-    /// <summary>Reads an answer that is no error. False: it has no row.</summary>
+    /// <summary>Decodes a successful reply. Returns false if the row was too large to send.</summary>
     public static bool TryRead(ReadOnlySpan<byte> reply, out long wallMs, out bool isOther, out RowView other)
     {
         var from = new ByteReader(ReplyReader.IsNull(reply) ? default : ReplyReader.BulkOf(reply));

@@ -19,26 +19,26 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 internal sealed class SharedReads(CoalescedKey key)
 {
-    /// <summary>Under way at once: another one begins beside one that is late.</summary>
+    /// <summary>The most rounds in flight. An additional round starts only when the previous one is late.</summary>
     private const int RoundsMax = 3;
 
-    /// <summary>A row that was too large is taken to be so for this long.</summary>
+    /// <summary>How long a row that was too large to cache is assumed to stay so.</summary>
     private const int LargeMs = 1_000;
 
     /// <summary>
-    /// So many reads run on the row of a round however long it is. A handler may look at all of it, and they take one
-    /// turn.
+    /// A round answers at least this many reads, however long its row is. Above that, the number depends on the row's
+    /// length, because each handler may scan the whole row and all run without yielding.
     /// </summary>
     private const int RunsAlways = 256;
 
     private readonly Queue<Request> _waiting = new();
     private readonly List<ReadRound> _rounds = [];
-    private long _taken; // reads so far, of which the last ones wait
-    private long _askedFor; // so many had been taken when the last round began
+    private long _taken; // all reads so far, including those in _waiting
+    private long _askedFor; // the read count when the last round began
     private long _askedMicros;
     private long _largeUntilMicros;
     private bool _isByCommand;
-    private uint _late; // rounds: after each another replica is asked
+    private uint _late; // each late round selects a different replica
 
     public bool IsIdle => _waiting.Count == 0 && _rounds.TrueForAll(static round => round.IsFree);
 
@@ -48,10 +48,15 @@ internal sealed class SharedReads(CoalescedKey key)
 
     private long Answered => _taken - _waiting.Count;
 
-    /// <summary>A round uses its key. Those that must not, and steps of other commands, go by themselves.</summary>
-    public static bool MayShare(Request request) => request.Kind == CommandKind.Read && !request.Spec.Has(CommandFlags.Internal) && KeyAccessTracker.Counts(request);
+    /// <summary>
+    /// Whether a request may share a round. Internal commands may not, nor may reads that must not count as an access
+    /// to the key, because a round always does.
+    /// </summary>
+    public static bool MayShare(Request request) =>
+        request.Kind == CommandKind.Read && !request.Spec.Has(CommandFlags.Internal)
+        && KeyAccessTracker.Counts(request);
 
-    /// <summary>False: the copy here answers by itself.</summary>
+    /// <summary>Whether sharing reads is useful. It is not if the local replica can answer alone.</summary>
     public static bool IsWorthIt(Shard shard, Request request) => shard.View.Map is { Nodes.Count: > 1 } map
         && (!map.IsReplica(request.Partition, shard.View.Self) || Levels.Required(request.ReadLevel, map.ReplicasPerPartition) > 1);
 
@@ -93,7 +98,7 @@ internal sealed class SharedReads(CoalescedKey key)
         Spread(next.Begin(_waiting.Peek(), _taken, _isByCommand), (ulong)Shard.View.Self + (uint)key.Id + _late);
     }
 
-    /// <summary>It is to serve another key.</summary>
+    /// <summary>Drops the cached state, so that this object can serve another key.</summary>
     public void Forget()
     {
         _largeUntilMicros = 0;
@@ -101,7 +106,9 @@ internal sealed class SharedReads(CoalescedKey key)
             round.Forget();
     }
 
-    /// <summary>As those that wait have.</summary>
+    /// <summary>
+    /// Whether a request is deterministic and identical to the waiting requests, so that it can share their reply.
+    /// </summary>
     private bool HasSameAnswer(Request request)
     {
         if (request.Spec.Tips.Contains(CommandTips.Changing[0]))
@@ -153,7 +160,7 @@ internal sealed class SharedReads(CoalescedKey key)
                 Spread(read, Shard.Turn);
         }
         if (Answered < round.Covers)
-            _askedFor = Answered; // the others wait for no round now
+            _askedFor = Answered; // the remaining reads need a new round
         key.All.CountCoalesced(reads: (int)Math.Max(done - 1, 0));
         round.End();
     }

@@ -12,7 +12,7 @@ internal static class SumCommand
 {
     public const string Name = "torc.sum";
 
-    /// <summary>Greater increments go by themselves, so that no sum overflows.</summary>
+    /// <summary>Larger increments are not coalesced, so that no sum overflows.</summary>
     private const long IncrementMax = uint.MaxValue;
 
     public readonly record struct Sums(long All, long Lowest, long Highest)
@@ -33,7 +33,9 @@ internal static class SumCommand
         return isSmall;
     }
 
-    public static long IncrementOf(Request request) => TryIncrementOf(request, out long increment) ? increment : throw new InvariantException($"{request.Spec.Name} is part of a sum");
+    public static long IncrementOf(Request request) => TryIncrementOf(request, out long increment)
+        ? increment
+        : throw new InvariantException($"{request.Spec.Name} cannot be part of a sum of increments");
 
     public static void Write(Request to, ReadOnlySpan<byte> key, Sums of)
     {

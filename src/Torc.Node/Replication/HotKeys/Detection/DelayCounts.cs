@@ -16,7 +16,9 @@ internal sealed class DelayCounts
 
     private record struct Slot(ulong Id, long UntilMicros, int Count);
 
-    /// <summary>Counts a delayed request. Returns true each time that its key has had enough in one window.</summary>
+    /// <summary>
+    /// Counts a delayed request. Returns true each time that its key reaches the threshold within one window.
+    /// </summary>
     public bool Add(ulong id, long nowMicros, HotKeyOptions options)
     {
         ref Slot slot = ref _slots[id % SlotCount];

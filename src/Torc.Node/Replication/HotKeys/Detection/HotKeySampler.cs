@@ -15,19 +15,21 @@ namespace Torc.Node.Replication.HotKeys.Detection;
 internal readonly record struct Sample(ulong Id, int Slot, bool IsWrite, int Weight, long BeganNanos = 0);
 
 /// <summary>
-/// Turns samples of a shard's inputs (<see cref="Sampler"/>) into load figures for each key (<see cref="KeySketch"/>).
-/// Requests and bytes are counted only on the client's node, or at the home that runs a transaction, so the figures
-/// of all nodes can be added up. CPU time is counted wherever it is spent.
+/// Turns samples of a shard's inputs (<see cref="Sampler"/>) into load statistics for each key
+/// (<see cref="KeySketch"/>). Requests and bytes are counted only on the client's node, or on the node that runs a
+/// transaction, so the statistics of all nodes can be added up. CPU time is counted wherever it is spent.
 /// </summary>
 internal sealed class HotKeySampler(Shard shard)
 {
-    /// <summary>A figure fades to a third in about so long.</summary>
+    /// <summary>The time constant of the decay: a statistic falls to about a third in this time.</summary>
     private const double FadingSeconds = 2;
 
-    /// <summary>Fewer samples of a key in one window may be chance.</summary>
+    /// <summary>
+    /// The samples that a key needs in one window to count as hot, because fewer may be a coincidence.
+    /// </summary>
     private const int HotSamplesMin = 3;
 
-    /// <summary>What RESP puts around a command, and around a short argument.</summary>
+    /// <summary>The RESP framing overhead of a command, and of a short argument.</summary>
     private const int CommandFrameBytes = 4, ArgumentFrameBytes = 6;
 
     private const double MicrosPerSecond = 1e6, NanosPerMicro = 1e3;
@@ -38,10 +40,12 @@ internal sealed class HotKeySampler(Shard shard)
 
     public KeySketch Sketch { get; } = new();
 
-    /// <summary>The figures of <see cref="Sketch"/> are sums over about so long. Read from anywhere.</summary>
+    /// <summary>
+    /// The approximate period over which <see cref="Sketch"/> has summed its statistics. Thread-safe.
+    /// </summary>
     public double Seconds => Math.Max(_seconds, 1);
 
-    /// <summary>Read from anywhere.</summary>
+    /// <summary>The sampling ratio: one in this many inputs is sampled. Thread-safe.</summary>
     public int Ratio => _sampler.Ratio;
 
     private HotKeyTracking? Tracking => shard.Node.HotKeys.Tracking is { End: null } trial ? trial : null;
@@ -49,13 +53,13 @@ internal sealed class HotKeySampler(Shard shard)
     private int RatioMax => Tracking?.Request.SampleRatio ?? int.MaxValue;
 
     /// <summary>
-    /// An input has come. True: one of the <c>Begin</c> methods is to be called before it runs, and <see cref="End"/>
-    /// after.
+    /// Counts an input, and returns true if it is to be sampled. The caller must then call a <c>Begin</c> method before
+    /// handling it, and <see cref="End"/> afterward.
     /// </summary>
     public bool IsDue() => _sampler.IsDue();
 
-    /// <param name="request">Has just reached the shard.</param>
-    /// <param name="heat">What its key is hot by.</param>
+    /// <param name="request">A request that has just reached the shard.</param>
+    /// <param name="heat">Whether the request's key is hot for reads, writes or both.</param>
     public Sample Begin(Request request, out Heat heat)
     {
         var sample = new Sample(request.GateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
@@ -71,7 +75,7 @@ internal sealed class HotKeySampler(Shard shard)
         return Timed(sample);
     }
 
-    /// <summary>A peer asks something about a key, or answers an operation on one.</summary>
+    /// <summary>Starts a sample of a peer's request or reply that concerns a key.</summary>
     public Sample Begin(in PeerMessage message)
     {
         if (PeerReplies.TryOperationOf(message, out ulong operation))
@@ -82,11 +86,13 @@ internal sealed class HotKeySampler(Shard shard)
         if (message.Kind is not (PeerMessageKind.Forward or PeerMessageKind.NamedForward))
             return default;
         ReadOnlySpan<byte> body = message.Kind == PeerMessageKind.Forward ? message.Body : IdentifiedForwardMessage.ForwardBodyOf(message.Body);
-        bool isOfKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name) && ForwardMessage.KindOf(body) is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite or CommandKind.Lock;
+        bool isOfKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name)
+            && ForwardMessage.KindOf(body)
+            is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite or CommandKind.Lock;
         return isOfKey ? Begin(keyspace, name, ForwardMessage.KindOf(body) != CommandKind.Read, weight) : default;
     }
 
-    /// <summary>The shard goes on with the requests that wait for a tamed key.</summary>
+    /// <summary>Starts a sample of the work on a coalesced key's waiting requests.</summary>
     public Sample Begin(byte keyspace, ReadOnlySpan<byte> key, bool isWrite) => Begin(keyspace, key, isWrite, _sampler.Take(RatioMax));
 
     /// <summary>Takes a due sample of a client's command that has run in a group of transactions.</summary>
@@ -104,7 +110,7 @@ internal sealed class HotKeySampler(Shard shard)
             Add(sample, new KeyLoad(0, 0, (shard.Node.Host.ClockNanos - sample.BeganNanos) / NanosPerMicro));
     }
 
-    /// <summary>A request that was a sample is answered.</summary>
+    /// <summary>Adds the reply size of a sampled request.</summary>
     public void OnReply(Request request, int bytes)
     {
         Add(new Sample(request.GateKey, request.Slot, IsWrite(request), request.SampleWeight), new KeyLoad(0, bytes, 0));
@@ -134,7 +140,8 @@ internal sealed class HotKeySampler(Shard shard)
     private static bool IsWrite(Request request) => request.Spec.IsWrite || request.Kind == CommandKind.Lock;
 
     /// <summary>
-    /// Of the requests that a unit of commands makes for one key only the first counts, and no part of a long value.
+    /// Whether a request counts as a client call. Only a transaction's first request for a key counts, and requests for
+    /// chunks never do.
     /// </summary>
     private static bool IsCall(Request request) => request.Kind == CommandKind.Lock ? !LockCommands.IsForLockedKey(request.Spec) : KeyLane.IsInOrder(request);
 
