@@ -48,7 +48,7 @@ namespace Torc.Node;
 
 /// <summary>The identity of this node, taken from its data directory and configuration.</summary>
 /// <param name="Self">The node's entry for the cluster map. Its ID is its index among the first nodes.</param>
-/// <param name="Incarnation">48 bits that are new at every start, so no two runs share an actor.</param>
+/// <param name="Incarnation">48 bits that are new at every start, so that no two runs issue the same versions.</param>
 /// <param name="Map">The cluster map that an earlier run saved, or null.</param>
 /// <param name="ShardCount">The number of shards in the data directory.</param>
 /// <param name="Vote">The last vote on the map that an earlier run made durable, or null.</param>
@@ -175,7 +175,7 @@ public sealed class TorcNode
 
     internal WatchedWrites WatchedWrites { get; } = new();
 
-    /// <summary>The homes of busy keys.</summary>
+    /// <summary>Maps busy keys to their homes, the shards that run all transactions on them.</summary>
     internal RouteTable Routes { get; } = new();
 
     /// <summary>The number of keys whose transactions this node currently sends to a home.</summary>
@@ -183,7 +183,9 @@ public sealed class TorcNode
 
     public UntaggedKeyReports UntaggedKeys { get; } = new();
 
-    /// <summary>Null if the shards may exchange rows only in messages.</summary>
+    /// <summary>
+    /// Lets a shard lock another shard to read a row directly. Null if shards may exchange rows only in messages.
+    /// </summary>
     public IShardLocks? ShardLocks { get; set; }
 
     public NodeHotKeys HotKeys { get; }
@@ -205,7 +207,9 @@ public sealed class TorcNode
         throw new InvariantException($"no command family has a {typeof(T).Name}");
     }
 
-    /// <summary>Adopts the count that the data directory has after a change. No shard may be open yet.</summary>
+    /// <summary>
+    /// Sets the number of shards after the data directory has been resharded. No shard may be open yet.
+    /// </summary>
     public void SetShardCount(int count)
     {
         Check.That(Array.TrueForAll(_shards, static shard => shard is null));
@@ -227,7 +231,10 @@ public sealed class TorcNode
         return shard;
     }
 
-    /// <summary>Avoids the division for a power of two, because this runs several times for each command.</summary>
+    /// <summary>
+    /// Returns the index of a partition's shard. It avoids the division for a power of two, because it runs several
+    /// times for each command.
+    /// </summary>
     public int ShardOf(int partition) =>
         int.IsPow2(_shards.Length) ? partition & (_shards.Length - 1) : partition % _shards.Length;
 
@@ -347,7 +354,9 @@ public sealed class TorcNode
     /// <summary>The number of key changes that this node has coordinated since it started.</summary>
     public long ChangesSinceStart => KeysSinceStart.Changes;
 
-    /// <summary>The lookups of plain commands that ran as transactions, which sessions count.</summary>
+    /// <summary>
+    /// The hits and misses of plain commands that ran as transactions. Sessions count these, not shards.
+    /// </summary>
     internal KeyCounters TransactionKeys { get; } = new();
 
     private KeyCounts KeysSinceStart =>
@@ -370,7 +379,7 @@ public sealed class TorcNode
 
     internal static IBackgroundCommands NewBackgroundCommands(Shard shard) => new BackgroundSessions(shard);
 
-    /// <summary>Adopts the count of the node's first map, before any view has that map.</summary>
+    /// <summary>Adopts the partition count of the node's first map. Call it before that map is published.</summary>
     internal void AdoptPartitionCount(int count)
     {
         Check.That(count <= PartitionCount);

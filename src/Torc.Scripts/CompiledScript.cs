@@ -4,7 +4,10 @@ using Torc.Scripts.Compiling;
 
 namespace Torc.Scripts;
 
-/// <summary>A script that any machine can run, at the same time too. Hosts keep it under its <see cref="Hash"/>.</summary>
+/// <summary>
+/// A compiled Lua script. It is immutable, so several interpreters can run it concurrently. Hosts cache it by its
+/// <see cref="Hash"/>.
+/// </summary>
 public sealed class CompiledScript
 {
     internal const string Chunk = "user_script";
@@ -21,20 +24,25 @@ public sealed class CompiledScript
         Source = source;
     }
 
-    /// <summary>What EVALSHA calls it.</summary>
+    /// <summary>The SHA-1 hash that identifies the script in EVALSHA.</summary>
     public string Hash { get; }
 
     public ScriptFlags Flags { get; }
 
-    /// <summary>Scripts without a header run as if they had the flags that suit what they do.</summary>
+    /// <summary>
+    /// Whether the script starts with a <c>#!lua</c> line. A script without one declares no flags, so restrictions
+    /// depend on the commands that it actually runs.
+    /// </summary>
     public bool HasHeader { get; }
 
-    /// <summary>Its text.</summary>
     public ReadOnlyMemory<byte> Source { get; }
 
     internal Prototype Code { get; }
 
-    /// <summary>Compiles a script. <paramref name="error"/> is the error reply for the client, its code included.</summary>
+    /// <summary>
+    /// Compiles a script. On failure, <paramref name="error"/> is the error reply for the client, including the error
+    /// code.
+    /// </summary>
     public static bool TryCompile(
         ReadOnlySpan<byte> source, [NotNullWhen(true)] out CompiledScript? script,
         [NotNullWhen(false)] out string? error, Dialect? dialect = null)

@@ -8,8 +8,9 @@ namespace Torc.Scripts;
 public sealed record ScriptFunction(string Name, string? Description, ScriptFlags Flags);
 
 /// <summary>
-/// A library of functions, as <c>FUNCTION LOAD</c> takes one. Each machine runs its code once, before the first call there; variables
-/// of the library live as long as the machine, and machines do not share them.
+/// A library of Lua functions, as loaded by <c>FUNCTION LOAD</c>. Each <see cref="ScriptMachine"/> runs the library's
+/// code once, before its first call of one of the functions. The library's variables live as long as that machine, and
+/// are not shared with other machines.
 /// </summary>
 public sealed class FunctionLibrary
 {
@@ -32,13 +33,18 @@ public sealed class FunctionLibrary
     /// <summary>The source as it was loaded, header included.</summary>
     public ReadOnlyMemory<byte> Source { get; }
 
-    /// <summary>Sorted by name.</summary>
+    /// <summary>The library's functions, sorted by name.</summary>
     public IReadOnlyList<ScriptFunction> Functions { get; private set; } = [];
 
     internal Prototype Code { get; }
 
-    /// <summary>Compiles a library and runs it on an idle machine, to learn its functions. <paramref name="error"/> is the error reply for the client.</summary>
-    public static bool TryLoad(ReadOnlySpan<byte> source, ScriptMachine machine, [NotNullWhen(true)] out FunctionLibrary? library, [NotNullWhen(false)] out string? error)
+    /// <summary>
+    /// Compiles a library, and runs it on an idle machine to discover its functions. On failure,
+    /// <paramref name="error"/> is the error reply for the client.
+    /// </summary>
+    public static bool TryLoad(
+        ReadOnlySpan<byte> source, ScriptMachine machine, [NotNullWhen(true)] out FunctionLibrary? library,
+        [NotNullWhen(false)] out string? error)
     {
         library = null;
         error = ReadName(source, out string name, out int headerLength);
@@ -64,7 +70,9 @@ public sealed class FunctionLibrary
         return true;
     }
 
-    /// <summary>What is wrong with the name of a library or a function; null if nothing is.</summary>
+    /// <summary>
+    /// Validates the name of a library or a function. Returns an error message, or null if the name is valid.
+    /// </summary>
     internal static string? CheckName(string name, string subject) =>
         name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_')
             ? null

@@ -9,19 +9,20 @@ namespace Torc.Scripts;
 
 public enum MapReduceStep
 {
-    /// <summary>Its slice is used up: let others run, then step again.</summary>
+    /// <summary>The script has used up its time slice. Let other work run, and then call Step again.</summary>
     Paused,
 
-    /// <summary>It has read all its input: give it more, or tell it that there is no more.</summary>
+    /// <summary>The script has consumed all its input. Call Feed or EndInput.</summary>
     Hungry,
     Ended,
     Failed,
 }
 
 /// <summary>
-/// One half of a map-reduce script. A mapper takes rows (<see cref="MappedRows"/>) and makes a partial of what they emit, combined.
-/// A reducer takes such partials, combines them, and makes the pairs of the reply, in the order of their keys.
-/// It calls no commands and shares nothing, so any one thread may step it. To drop it is to end it.
+/// Runs either the map or the reduce phase of a map-reduce script. A mapper takes rows (<see cref="MappedRows"/>), and
+/// combines the pairs that the script emits into a partial result. A reducer combines such partial results, and writes
+/// the pairs of the reply in key order. The machine runs no commands and shares no state, so any thread may run it, one
+/// at a time. To cancel it, stop calling it.
 /// </summary>
 public sealed class MapReduceMachine
 {
@@ -43,9 +44,13 @@ public sealed class MapReduceMachine
     private ReadOnlyMemory<byte> _input, _key;
     private bool _isHungry, _isInputOver;
 
-    /// <param name="firstArgument">Where <c>ARGV</c> begins in <paramref name="command"/>. It is copied.</param>
-    /// <param name="replyProtocol">Null makes a mapper.</param>
-    /// <param name="memoryBytesMax">For what the script holds, and once more for <see cref="Output"/>.</param>
+    /// <param name="firstArgument">
+    /// The index in <paramref name="command"/> where <c>ARGV</c> begins. The arguments are copied.
+    /// </param>
+    /// <param name="replyProtocol">The RESP version of a reducer's reply, or null to create a mapper.</param>
+    /// <param name="memoryBytesMax">
+    /// The limit on the script's memory, and separately on the size of <see cref="Output"/>.
+    /// </param>
     public MapReduceMachine(CompiledScript script, CommandBuffer command, int firstArgument, RespProtocol? replyProtocol, long memoryBytesMax, int seed)
     {
         (_script, _replyProtocol, _memoryBytesMax, _seed) = (script, replyProtocol, memoryBytesMax, seed);
@@ -54,19 +59,19 @@ public sealed class MapReduceMachine
             _arguments.Add(command[at]);
     }
 
-    /// <summary>Whole when it has ended.</summary>
+    /// <summary>The encoded pairs. They are complete once the machine has ended.</summary>
     public ReadOnlySpan<byte> Output => _output.Written;
 
-    /// <summary>Of <see cref="Output"/>.</summary>
+    /// <summary>The number of key-value pairs in <see cref="Output"/>.</summary>
     public int Pairs { get; private set; }
 
     /// <summary>After a failure: the error for the client, with the line of the script and the key that was being mapped.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether that failure is the limit on memory.</summary>
+    /// <summary>Whether the script failed because it exceeded the memory limit.</summary>
     public bool IsOutOfMemory { get; private set; }
 
-    /// <summary>Gives it input, which must not change until it is hungry again.</summary>
+    /// <summary>Supplies input, which must not be modified until the machine asks for more.</summary>
     public void Feed(ReadOnlyMemory<byte> input) => (_input, _isHungry) = (input, false);
 
     public void EndInput() => (_isInputOver, _isHungry) = (true, false);
@@ -102,7 +107,11 @@ public sealed class MapReduceMachine
         return 0;
     }
 
-    /// <summary>The next row with its kind, or pair with whether it is to be filled; false, and a pause, when there is none yet; nil at the end.</summary>
+    /// <summary>
+    /// Passes the next input to the Lua driver. A mapper gets a row's key, value and type. A reducer gets a key, a
+    /// value, and whether the value is a table that <see cref="Fill"/> still has to complete. If no input is available
+    /// yet, the result is false and the script pauses. At the end of the input, it is nil.
+    /// </summary>
     private int Take(NativeCall call)
     {
         _key = default;
@@ -131,7 +140,9 @@ public sealed class MapReduceMachine
         return EndRead(from, call);
     }
 
-    /// <summary>Goes on with the table that <see cref="Take"/> gave. True: there is more of it.</summary>
+    /// <summary>
+    /// Continues reading the table that <see cref="Take"/> returned. The Lua result is true if more remains.
+    /// </summary>
     private int Fill(NativeCall call)
     {
         var from = new ByteReader(_input.Span);
@@ -148,7 +159,9 @@ public sealed class MapReduceMachine
             : call.Return();
     }
 
-    /// <summary>Writes a pair. True: it is not all written, and is to be put again.</summary>
+    /// <summary>
+    /// Writes a pair to the output. The Lua result is true if the pair is unfinished and the driver must call again.
+    /// </summary>
     private int Put(NativeCall call)
     {
         if (!_writer.IsUnderWay)

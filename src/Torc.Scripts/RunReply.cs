@@ -6,7 +6,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts;
 
-/// <summary>What a run tells its client in the end: the value that the script returned, or its error with the place.</summary>
+/// <summary>Builds the final reply of a script: its return value, or its error and the source location.</summary>
 internal sealed class RunReply : IDisposable
 {
     private const int KeptBytesMax = 16 * 1024;
@@ -24,10 +24,10 @@ internal sealed class RunReply : IDisposable
 
     public ReadOnlySpan<byte> Written => _bytes.Written;
 
-    /// <summary>The last reply that was written reports the memory limit.</summary>
+    /// <summary>Whether the last reply is the error for exceeding the memory limit.</summary>
     public bool IsOutOfMemory { get; private set; }
 
-    /// <summary>Forgets the last reply. <paramref name="name"/> is what errors call the script.</summary>
+    /// <summary>Clears the last reply. <paramref name="name"/> identifies the script in error messages.</summary>
     public void Reset(string name, RespProtocol protocol)
     {
         _name = name;
@@ -35,7 +35,7 @@ internal sealed class RunReply : IDisposable
         _bytes.ClearAndKeep(KeptBytesMax);
     }
 
-    /// <summary>Writes the result; false when it is an error of the run.</summary>
+    /// <summary>Writes the reply. Returns false if the script failed or its result could not be encoded.</summary>
     public bool Write(bool isSuccess, ScriptLimits limits)
     {
         _bytes.Clear();
@@ -64,7 +64,7 @@ internal sealed class RunReply : IDisposable
 
     public void Dispose() => _bytes.Dispose();
 
-    /// <summary>The text of an error value, with its code.</summary>
+    /// <summary>Returns the message of a Lua error value, including the error code.</summary>
     public string MessageOf(in LuaValue error)
     {
         if (error.Table is { } table)

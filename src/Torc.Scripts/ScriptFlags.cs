@@ -1,6 +1,6 @@
 namespace Torc.Scripts;
 
-/// <summary>What a script or a function declares of itself.</summary>
+/// <summary>The flags that a script declares in its shebang line, or a function when it is registered.</summary>
 [Flags]
 public enum ScriptFlags
 {
@@ -12,7 +12,7 @@ public enum ScriptFlags
     AllowCrossSlotKeys = 16,
 }
 
-/// <summary>The words for the flags.</summary>
+/// <summary>Converts script flags to and from their names.</summary>
 public static class ScriptFlagNames
 {
     private static readonly (string Name, ScriptFlags Flag)[] Names =

@@ -3,7 +3,10 @@ using System.Security.Cryptography;
 
 namespace Torc.Scripts;
 
-/// <summary>The name of a script: the SHA-1 of its source, as 40 hexadecimal digits. It tells scripts apart, and guards nothing.</summary>
+/// <summary>
+/// Computes a script's ID: the SHA-1 of its source, as 40 hexadecimal digits. It only identifies scripts, and has no
+/// security role.
+/// </summary>
 public static class ScriptHash
 {
     [SuppressMessage("Security", "CA5350", Justification = "EVALSHA is defined by SHA-1")]

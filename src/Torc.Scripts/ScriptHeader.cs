@@ -4,12 +4,15 @@ using Torc.Protocols.Resp;
 namespace Torc.Scripts;
 
 /// <summary>
-/// The line <c>#!lua …</c> that a script may, and a library has to, begin with. Its code is the rest, line end included, so that
-/// errors count lines as the author does.
+/// The shebang line <c>#!lua …</c>, which is optional in a script and required in a library. Its length excludes the
+/// line feed, which stays with the code so that errors report the right line numbers.
 /// </summary>
 internal readonly record struct ScriptHeader(string Engine, string[] Options, int Length)
 {
-    /// <summary>Reads the first line; <see cref="Length"/> is 0 when it is no header. False when the header never ends, or a quote of it.</summary>
+    /// <summary>
+    /// Parses the header. <see cref="Length"/> is 0 if there is none. Returns false if the header has no line feed, or
+    /// has unbalanced quotes.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> source, out ScriptHeader header)
     {
         header = new ScriptHeader("", [], 0);

@@ -1,24 +1,28 @@
 namespace Torc.Scripts;
 
-/// <summary>What one run of a script may take.</summary>
+/// <summary>
+/// The resource limits of one script run. A step is one Lua instruction, or an equivalent amount of library work.
+/// </summary>
 public sealed record ScriptLimits
 {
     /// <summary>
-    /// Converts the limit on CPU time into a limit on steps, which also holds where no clock is read. This is about the
+    /// Converts the limit on CPU time into a limit on steps, which can be enforced without a clock. This is about the
     /// rate of the fastest loops, so the measured CPU time usually reaches its limit first.
     /// </summary>
     public const int StepsPerMs = 500_000;
 
-    /// <summary>Steps until the machine pauses, so that others get their turn: about 1 ms.</summary>
+    /// <summary>
+    /// The number of steps after which a script pauses to let other work run. The default takes about 1 ms.
+    /// </summary>
     public int StepsInSlice { get; init; } = 100_000;
 
-    /// <summary>Steps of a whole run.</summary>
+    /// <summary>The maximum number of steps in a run.</summary>
     public long StepsMax { get; init; } = 5_000L * StepsPerMs;
 
-    /// <summary>The CPU time of a whole run, which the caller measures.</summary>
+    /// <summary>The maximum CPU time of a run. The caller measures and enforces it.</summary>
     public long CpuMsMax => StepsMax / StepsPerMs;
 
-    /// <summary>Bytes that a script may hold at once.</summary>
+    /// <summary>The maximum live memory of a script.</summary>
     public long MemoryBytesMax { get; init; } = 64 << 20;
 
     /// <summary>The error for a run that exceeds <see cref="StepsMax"/> or <see cref="CpuMsMax"/>.</summary>

@@ -9,5 +9,5 @@ public enum ScriptLogLevel
     Warning,
 }
 
-/// <summary>Takes a line that a script logs. The bytes are valid during the call.</summary>
+/// <summary>Receives a line that a script logs. The bytes are valid only during the call.</summary>
 public delegate void ScriptLog(ScriptLogLevel level, ReadOnlySpan<byte> line);

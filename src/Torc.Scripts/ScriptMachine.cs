@@ -7,15 +7,15 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts;
 
 /// <summary>
-/// Runs one script at a time, as a synchronous machine: it never waits, and holds no thread while its script does. A host keeps some
-/// of them, since their library is costly to build, and drives each like this:
+/// A Lua interpreter that runs one script at a time. It never blocks: when the script waits for a command, control
+/// returns to the host. Hosts pool machines, because building the Lua library is expensive, and drive them like this:
 /// <code>
 /// ScriptStep step = machine.Start(script, arguments);
 /// while (step is not (ScriptStep.Ended or ScriptStep.Failed))
 ///     step = step == ScriptStep.Paused ? machine.Continue() : machine.Resume(Run(machine.Command));
 /// Send(machine.Reply);
 /// </code>
-/// Between two steps the host may do anything else; a script that is not worth waiting for is ended by <see cref="Stop"/>, or by the next start.
+/// The host may do other work between steps. To abort a script, call <see cref="Stop"/> or start another script.
 /// </summary>
 public sealed class ScriptMachine : IDisposable
 {
@@ -43,19 +43,19 @@ public sealed class ScriptMachine : IDisposable
         _reply = new RunReply(_state);
     }
 
-    /// <summary>May be changed between two runs.</summary>
+    /// <summary>The resource limits, which may be changed between runs.</summary>
     public ScriptLimits Limits { get; set; }
 
-    /// <summary>The run has failed because it exceeded one of its <see cref="Limits"/>.</summary>
+    /// <summary>Whether the run has failed because it exceeded one of its <see cref="Limits"/>.</summary>
     public bool HasExceededLimit { get; private set; }
 
-    /// <summary>What the script wants to be run, or asks about.</summary>
+    /// <summary>The command that the script wants to run, or whose permissions it wants to check.</summary>
     public CommandBuffer Command => _state.Command;
 
     /// <summary>The version of RESP that the script wants the reply to <see cref="Command"/> in.</summary>
     public RespProtocol CommandProtocol => _state.Protocol;
 
-    /// <summary>What the script replies to its client; valid until the next start.</summary>
+    /// <summary>The script's reply to its client. It is valid until the next script starts.</summary>
     public ReadOnlySpan<byte> Reply => _reply.Written;
 
     /// <summary>Steps that the run has taken.</summary>
@@ -68,14 +68,14 @@ public sealed class ScriptMachine : IDisposable
         set => _state.Dialect = value;
     }
 
-    /// <summary>Takes what scripts log.</summary>
+    /// <summary>Receives the output of <c>redis.log</c>.</summary>
     public ScriptLog? Log
     {
         get => _state.Log;
         set => _state.Log = value;
     }
 
-    /// <summary>Starts a script. One that is under way is dropped.</summary>
+    /// <summary>Starts a script, and abandons any script that is still in progress.</summary>
     public ScriptStep Start(CompiledScript script, in ScriptArguments arguments)
     {
         Reset(script.Hash, arguments);
@@ -119,7 +119,7 @@ public sealed class ScriptMachine : IDisposable
     /// <summary>Counts work that the host did for the script, such as running a command.</summary>
     public void Charge(long steps) => _state.StepsTaken += steps;
 
-    /// <summary>Goes on after a pause.</summary>
+    /// <summary>Continues the script after a pause.</summary>
     public ScriptStep Continue()
     {
         Check.That(_state.Signal == Signal.Pause);
@@ -142,7 +142,10 @@ public sealed class ScriptMachine : IDisposable
         _reply.Dispose();
     }
 
-    /// <summary>Starts code of the host's, which gets the script as a function, and then <paramref name="helpers"/>.</summary>
+    /// <summary>
+    /// Starts a driver, which is Lua code of the host. Its arguments are the script as a function, followed by the
+    /// <paramref name="helpers"/>.
+    /// </summary>
     internal ScriptStep StartAround(Compiling.Prototype driver, CompiledScript script, in ScriptArguments arguments, NativeBody[] helpers)
     {
         Reset(script.Hash, arguments);
@@ -150,7 +153,9 @@ public sealed class ScriptMachine : IDisposable
         try
         {
             _globals.SetArguments(null, Copy(arguments.Command, arguments.FirstKey, arguments.Command.Count));
-            _operators.Begin(new LuaClosure(heap, driver), [new LuaClosure(heap, script.Code), .. helpers.Select(body => (LuaValue)new NativeFunction(heap, body))]);
+            _operators.Begin(
+                new LuaClosure(heap, driver),
+                [new LuaClosure(heap, script.Code), .. helpers.Select(body => (LuaValue)new NativeFunction(heap, body))]);
         }
         catch (LuaError error)
         {

@@ -22,8 +22,8 @@ public enum BinaryStatus : ushort
 /// The fields of a binary request that its response repeats. A response has the layout that
 /// <see cref="BinaryRequestReader"/> shows, with the magic byte 0x81 and a status in the reserved field.
 /// </summary>
-/// <param name="Opcode">May be an unknown one.</param>
-/// <param name="Opaque">The client's own number.</param>
+/// <param name="Opcode">The request's opcode, which may not be a known one.</param>
+/// <param name="Opaque">A value chosen by the client, which the response echoes.</param>
 public readonly record struct BinaryCall(BinaryOpcode Opcode, uint Opaque)
 {
     private const byte ResponseMagic = 0x81;

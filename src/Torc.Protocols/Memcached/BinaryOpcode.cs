@@ -1,6 +1,9 @@
 namespace Torc.Protocols.Memcached;
 
-/// <summary>The commands of memcached's binary protocol. Quiet reads omit misses; quiet writes, successes.</summary>
+/// <summary>
+/// The commands of memcached's binary protocol. A quiet read gets no response on a miss, and a quiet write gets none on
+/// success.
+/// </summary>
 public enum BinaryOpcode : byte
 {
     Get = 0x00,

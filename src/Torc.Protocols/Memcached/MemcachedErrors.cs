@@ -1,6 +1,9 @@
 namespace Torc.Protocols.Memcached;
 
-/// <summary>Error lines without their ends. Where memcached has one for the case it is that one: clients compare them.</summary>
+/// <summary>
+/// Error lines, without the trailing CR LF. Where memcached has a message for the same error, the text is identical,
+/// because clients compare it.
+/// </summary>
 public static class MemcachedErrors
 {
     public const string Unknown = "ERROR";

@@ -3,13 +3,15 @@ using Torc.Base;
 namespace Torc.Protocols.Memcached;
 
 /// <summary>
-/// Reads requests of memcached's text and meta protocols (doc/protocol.txt of memcached 1.6) from bytes that come in any pieces. How they are cut changes nothing.
+/// Reads requests of memcached's text and meta protocols (doc/protocol.txt of memcached 1.6). The input may arrive in
+/// arbitrary pieces, and the result does not depend on where it is split.
 /// <code>
 ///   word ... CR LF                      CR may be missing
 ///   word ... length ... CR LF  value CR LF
 ///   get key key ... CR LF               any number of keys
 /// </code>
-/// A list of keys is given key by key, so that it takes no memory. The byte behind a key stays in the input: as long as a list has something left to give, so has the input.
+/// A multi-key get is returned one key at a time, so that the list need not be buffered. The delimiter after a key is
+/// left in the input, so that the caller, which reads until the input is empty, also gets the end of the list.
 /// If the first byte of a connection belongs to the binary protocol, <see cref="BinaryRequestReader"/> takes over.
 /// </summary>
 public sealed class MemcachedReader : IDisposable
@@ -26,18 +28,18 @@ public sealed class MemcachedReader : IDisposable
 
     private enum Place { Name, Line, Time, Keys, SkippedKeys, Value, Closed }
 
-    /// <summary>What <see cref="TryRead"/> found last.</summary>
+    /// <summary>The request that <see cref="TryRead"/> parsed last.</summary>
     public MemcachedRequest Request { get; } = new();
 
-    /// <summary>No request has begun.</summary>
+    /// <summary>Whether the reader is between two requests.</summary>
     public bool AtStart => _binary?.AtStart ?? (_place == Place.Name && _line.Length == 0);
 
     /// <summary>
-    /// Takes bytes from the front of the input. True: <see cref="Request"/> is the next one. False: all are taken, and more are needed.
-    /// After <see cref="MemcachedVerb.Close"/> all input is dropped.
+    /// Consumes bytes from the front of the input. Returns true if <see cref="Request"/> is the next request, and false
+    /// if all input was consumed and more is needed. After <see cref="MemcachedVerb.Close"/>, all input is discarded.
     /// </summary>
-    /// <param name="input">Becomes what is left.</param>
-    /// <param name="valueBytesMax">A longer value is not kept.</param>
+    /// <param name="input">The input, which is advanced past the consumed bytes.</param>
+    /// <param name="valueBytesMax">The size limit for a value. A longer value is read but discarded.</param>
     public bool TryRead(ref ReadOnlySpan<byte> input, int valueBytesMax)
     {
         if (!_hasInput && input is [BinaryRequestReader.Magic, ..])
@@ -129,7 +131,7 @@ public sealed class MemcachedReader : IDisposable
     {
         if (!TryGatherWord(ref input, out ReadOnlySpan<byte> word))
             return false;
-        _hasKeys = !word.IsEmpty; // With a time it is a command, also without keys.
+        _hasKeys = !word.IsEmpty; // A gat command with an expiry time is valid even without keys.
         if (MemcachedWords.TryTime(word, out long ttl))
             Request.Ttl = ttl;
         else if (!word.IsEmpty)
@@ -164,7 +166,9 @@ public sealed class MemcachedReader : IDisposable
         return true;
     }
 
-    /// <summary>The next word, which is empty at the end of the line. The space or line feed behind it stays in the input.</summary>
+    /// <summary>
+    /// Reads the next word, which is empty at the end of the line. The space or line feed after it stays in the input.
+    /// </summary>
     private bool TryGatherWord(ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> word)
     {
         if (_line.Length == 0)
@@ -174,7 +178,10 @@ public sealed class MemcachedReader : IDisposable
         return isWhole;
     }
 
-    /// <summary>Takes the input up to an end, or all of it when that is -1. False also when the line is too long then.</summary>
+    /// <summary>
+    /// Buffers the input up to <paramref name="end"/>, or all of it if that is -1. Returns true if the end was found
+    /// and the line is within the length limit.
+    /// </summary>
     private bool TryGather(ref ReadOnlySpan<byte> input, int end)
     {
         int count = Math.Min(end < 0 ? input.Length : end, LineBytesMax + 1 - _line.Length);

@@ -2,19 +2,21 @@ using Torc.Base;
 
 namespace Torc.Protocols.Memcached;
 
-/// <summary>What a request asks for. A text command and the meta command that does the same have one verb.</summary>
+/// <summary>The operation of a request. A text command and the equivalent meta command share a verb.</summary>
 public enum MemcachedVerb
 {
-    /// <summary>One key of <c>get</c>, <c>gets</c>, <c>gat</c> or <c>gats</c>; <c>mg</c>.</summary>
+    /// <summary>One key of <c>get</c>, <c>gets</c>, <c>gat</c> or <c>gats</c>, or the meta command <c>mg</c>.</summary>
     Get,
 
-    /// <summary>The end of such a list of keys. <see cref="MemcachedRequest.Error"/> says when it ended too early.</summary>
+    /// <summary>
+    /// The end of a multi-key get. <see cref="MemcachedRequest.Error"/> is set if the command was malformed.
+    /// </summary>
     EndOfKeys,
 
-    /// <summary><c>set</c> and its kin, <c>ms</c>.</summary>
+    /// <summary><c>set</c>, <c>add</c>, <c>replace</c>, <c>append</c>, <c>prepend</c>, <c>cas</c>, <c>ms</c>.</summary>
     Store,
 
-    /// <summary>The same with a value over the limit, which was read and not kept.</summary>
+    /// <summary>A storage command whose value exceeded the size limit and was discarded.</summary>
     StoreTooLarge,
 
     /// <summary><c>delete</c>, <c>md</c>.</summary>
@@ -25,15 +27,15 @@ public enum MemcachedVerb
 
     Touch,
 
-    /// <summary><c>me</c>.</summary>
+    /// <summary><c>me</c>, which returns an item's metadata for debugging.</summary>
     Describe,
 
-    /// <summary><c>mn</c>.</summary>
+    /// <summary><c>mn</c>, the meta protocol's no-op.</summary>
     NoOperation,
 
     FlushAll,
 
-    /// <summary>The key is the word behind it, or empty.</summary>
+    /// <summary><c>stats</c>. The request's key is the subcommand, or empty.</summary>
     Stats,
 
     Version,
@@ -48,16 +50,22 @@ public enum MemcachedVerb
     /// <summary>A SASL login. The key is the mechanism, and the value is its message.</summary>
     Login,
 
-    /// <summary>It is malformed: <see cref="MemcachedRequest.Error"/> is its answer.</summary>
+    /// <summary>A malformed request. The reply is <see cref="MemcachedRequest.Error"/>.</summary>
     Refused,
 
-    /// <summary><c>quit</c>, or input that cannot be understood any more: then <see cref="MemcachedRequest.Error"/> is to be sent first.</summary>
+    /// <summary>
+    /// <c>quit</c>, or an unrecoverable protocol error. In the latter case, send <see cref="MemcachedRequest.Error"/>
+    /// before closing.
+    /// </summary>
     Close,
 }
 
 public enum MemcachedMode { Set, Add, Replace, Append, Prepend, Increment, Decrement }
 
-/// <summary>One request as <see cref="MemcachedReader"/> understood it; filled anew for the next one. Times are as memcached has them: seconds from now, or above 30 days a Unix time.</summary>
+/// <summary>
+/// A request parsed by <see cref="MemcachedReader"/>, which reuses the object for the next one. As in memcached, a time
+/// is a number of seconds from now or, above 30 days, a Unix time.
+/// </summary>
 public sealed class MemcachedRequest
 {
     public const int KeyBytesMax = 250;
@@ -77,17 +85,18 @@ public sealed class MemcachedRequest
 
     public bool IsMeta { get; internal set; }
 
-    /// <summary><c>noreply</c>, or the flag q.</summary>
+    /// <summary>Set by <c>noreply</c>, or by the meta flag q.</summary>
     public bool IsQuiet { get; internal set; }
 
-    /// <summary>Decoded, where it came in Base64.</summary>
+    /// <summary>The key, already decoded if it was sent in Base64.</summary>
     public ReadOnlySpan<byte> Key => _key.AsSpan(0, _keyLength);
 
     public ByteWriter Value { get; } = new();
 
     /// <summary>
-    /// The flags that the reply to a meta command has, in order, each behind a space. Key and opaque token are there as they are to be sent;
-    /// a letter alone, other than b and O, stands for a number of the item. Of <c>me</c> the key as it came.
+    /// A template of the flags in the reply to a meta command, in order, each preceded by a space. The key and the
+    /// opaque token are ready to send. A single letter other than b and O is a placeholder, to which the reply adds a
+    /// property of the item, such as its TTL. For <c>me</c>, this is the key as the client sent it.
     /// </summary>
     public ByteWriter Returned { get; } = new();
 
@@ -97,45 +106,47 @@ public sealed class MemcachedRequest
 
     public long? Ttl { get; internal set; }
 
-    /// <summary>N: a missing item is made, with this time to live.</summary>
+    /// <summary>Meta flag N: if the item is missing, create it with this TTL.</summary>
     public long? VivifyTtl { get; internal set; }
 
-    /// <summary>R: the client wants to be the one to renew an item that has less time left.</summary>
+    /// <summary>
+    /// Meta flag R: if the item's remaining TTL is below this, the client wants the right to refresh it.
+    /// </summary>
     public long? RecacheTtl { get; internal set; }
 
-    /// <summary>What the item must have.</summary>
+    /// <summary>The CAS value that the item must have for the request to succeed.</summary>
     public ulong? Cas { get; internal set; }
 
-    /// <summary>E: what it has when it is changed.</summary>
+    /// <summary>Meta flag E: the CAS value that the item gets if it is modified.</summary>
     public ulong? NewCas { get; internal set; }
 
     public long MemoryLimitBytes { get; internal set; }
 
     public ulong Delta { get; internal set; }
 
-    /// <summary>J: the number of an item that is made.</summary>
+    /// <summary>Meta flag J: the initial value of a counter that is created.</summary>
     public ulong Initial { get; internal set; }
 
-    /// <summary>I: the item becomes stale.</summary>
+    /// <summary>Meta flag I: mark the item as stale.</summary>
     public bool Invalidates { get; internal set; }
 
-    /// <summary>x: the item stays, without its value.</summary>
+    /// <summary>Meta flag x: remove the value, but keep the item.</summary>
     public bool Empties { get; internal set; }
 
-    /// <summary>u: the item does not count as used.</summary>
+    /// <summary>Meta flag u: do not count the request as an access to the item.</summary>
     public bool IsPassive { get; internal set; }
 
     public bool WantsValue { get; internal set; }
 
     public bool WantsCas { get; internal set; }
 
-    /// <summary>h or l: whether and when the item was used before.</summary>
+    /// <summary>Meta flag h or l: return whether and when the item was last accessed.</summary>
     public bool WantsUse { get; internal set; }
 
-    /// <summary>A line without its end, or empty.</summary>
+    /// <summary>The error line without its CR LF, or empty if there is no error.</summary>
     public string Error { get; internal set; } = "";
 
-    /// <summary>False: it is too long.</summary>
+    /// <summary>Sets the key. Returns false if it is too long.</summary>
     internal bool TrySetKey(ReadOnlySpan<byte> key)
     {
         _keyLength = key.TryCopyTo(_key) ? key.Length : 0;

@@ -2,17 +2,19 @@ using System.Globalization;
 
 namespace Torc.Protocols.Memcached;
 
-/// <summary>The words of a line, which any number of spaces part, and the numbers that they may be.</summary>
+/// <summary>
+/// Splits a command line into words that are separated by one or more spaces, and parses numeric words.
+/// </summary>
 public ref struct MemcachedWords(ReadOnlySpan<byte> line)
 {
     private ReadOnlySpan<byte> _rest = line.Trim((byte)' ');
 
     public readonly bool IsEmpty => _rest.IsEmpty;
 
-    /// <summary>The last one; empty when none is left.</summary>
+    /// <summary>The last word, or an empty span if no words remain.</summary>
     public readonly ReadOnlySpan<byte> Last => _rest[(_rest.LastIndexOf((byte)' ') + 1)..];
 
-    /// <summary>Those that are left.</summary>
+    /// <summary>The number of remaining words.</summary>
     public readonly int Count
     {
         get
@@ -24,7 +26,7 @@ public ref struct MemcachedWords(ReadOnlySpan<byte> line)
         }
     }
 
-    /// <summary>Empty when none is left.</summary>
+    /// <summary>Consumes and returns the next word, or an empty span if no words remain.</summary>
     public ReadOnlySpan<byte> Next()
     {
         ReadOnlySpan<byte> word = _rest.IndexOf((byte)' ') is >= 0 and int end ? _rest[..end] : _rest;
@@ -35,9 +37,10 @@ public ref struct MemcachedWords(ReadOnlySpan<byte> line)
     public static bool TryUnsigned(ReadOnlySpan<byte> word, out ulong number) =>
         ulong.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number) && word[^1] != 0;
 
-    /// <summary>Seconds, or a Unix time up to the year 2106.</summary>
+    /// <summary>Parses an expiry time: a number of seconds, or a Unix time up to the year 2106.</summary>
     public static bool TryTime(ReadOnlySpan<byte> word, out long time) =>
-        long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out time) && time is >= int.MinValue and <= uint.MaxValue && word[^1] != 0;
+        long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out time)
+            && time is >= int.MinValue and <= uint.MaxValue && word[^1] != 0;
 
     internal static bool TryFlags(ReadOnlySpan<byte> word, out uint flags)
     {
@@ -46,6 +49,6 @@ public ref struct MemcachedWords(ReadOnlySpan<byte> line)
         return isNumber && number <= uint.MaxValue;
     }
 
-    /// <summary>The bytes of a value; -1: the word is no length.</summary>
+    /// <summary>Parses the length of a value. Returns -1 if the word is not a valid length.</summary>
     internal static int LengthOf(ReadOnlySpan<byte> word) => TryUnsigned(word, out ulong number) && number <= int.MaxValue - 2 ? (int)number : -1;
 }

@@ -3,15 +3,20 @@ using System.Buffers.Text;
 
 namespace Torc.Protocols.Memcached;
 
-/// <summary>Understands the line of a command of memcached's meta protocol: two letters, a key, for <c>ms</c> a length, and flags. A flag is a letter, perhaps with a token.</summary>
+/// <summary>
+/// Parses a command line of memcached's meta protocol: a two-letter name, a key, a length (only for <c>ms</c>), and
+/// flags. A flag is a letter, optionally followed by a token.
+/// </summary>
 internal static class MetaLine
 {
-    /// <summary>With its letter.</summary>
+    /// <summary>The maximum length of the opaque flag, including its leading O.</summary>
     private const int OpaqueBytesMax = 32;
 
     public static bool IsName(ReadOnlySpan<byte> name) => name is [(byte)'m', (byte)'g' or (byte)'s' or (byte)'d' or (byte)'a' or (byte)'n' or (byte)'e'];
 
-    /// <summary>As <see cref="TextLine.Read"/>.</summary>
+    /// <summary>
+    /// Parses a line into the request. Returns the length of the value that follows, or <see cref="TextLine.NoValue"/>.
+    /// </summary>
     public static int Read(ReadOnlySpan<byte> name, MemcachedWords words, MemcachedRequest request)
     {
         request.IsMeta = true;
@@ -45,7 +50,7 @@ internal static class MetaLine
         return words.Next() is not [(byte)'b'] || TryDecode(key, request) ? null : MemcachedErrors.Format;
     }
 
-    /// <summary>Null, or what is wrong.</summary>
+    /// <summary>Parses the flags. Returns an error line, or null on success.</summary>
     private static string? ReadFlags(ReadOnlySpan<byte> key, MemcachedWords words, MemcachedRequest request)
     {
         UInt128 seen = 0;
@@ -71,7 +76,7 @@ internal static class MetaLine
         return null;
     }
 
-    /// <summary>A flag that the command has no use for is let pass, as memcached does.</summary>
+    /// <summary>Parses one flag. As in memcached, a known flag that does not apply to the command is ignored.</summary>
     private static string? ReadFlag(char letter, ReadOnlySpan<byte> token, MemcachedRequest request)
     {
         request.IsQuiet |= letter == 'q';

@@ -1,17 +1,20 @@
 namespace Torc.Protocols.Memcached;
 
-/// <summary>Understands the line of a command of memcached's text protocol, other than those that list keys.</summary>
+/// <summary>Parses a command line of memcached's text protocol, except for the multi-key get commands.</summary>
 internal static class TextLine
 {
-    /// <summary>What is given for a line that no value follows.</summary>
+    /// <summary>The length that is returned for a line that is not followed by a value.</summary>
     public const int NoValue = -1;
 
     private const int MemoryLimitMegabytesMin = 8;
 
-    /// <summary>Fills the request, as a refused one if need be; gives the bytes of the value that follows.</summary>
+    /// <summary>
+    /// Parses a line into the request, which is marked as refused if the line is malformed. Returns the length of the
+    /// value that follows.
+    /// </summary>
     /// <param name="name">The first word.</param>
-    /// <param name="words">The others.</param>
-    /// <param name="request">Cleared.</param>
+    /// <param name="words">The remaining words.</param>
+    /// <param name="request">The request to fill. It must have been cleared.</param>
     public static int Read(ReadOnlySpan<byte> name, MemcachedWords words, MemcachedRequest request)
     {
         if (StoreModeOf(name) is { } mode)
@@ -34,7 +37,8 @@ internal static class TextLine
             request.Verb = MemcachedVerb.Version;
         else if (name.SequenceEqual("quit"u8))
             request.Verb = MemcachedVerb.Close;
-        else if (words.Last.StartsWith("HTTP/"u8)) // A web page can make a browser send one, with commands in its body.
+        // A malicious web page can make a browser send an HTTP request with commands in its body.
+        else if (words.Last.StartsWith("HTTP/"u8))
             (request.Verb, request.Error) = (MemcachedVerb.Close, MemcachedErrors.Http);
         else
             request.Refuse(MemcachedErrors.Unknown);
@@ -49,7 +53,10 @@ internal static class TextLine
         : name.SequenceEqual("prepend"u8) ? MemcachedMode.Prepend
         : null;
 
-    /// <summary>False, with the request refused: there are not so many words, and perhaps one more for <c>noreply</c>.</summary>
+    /// <summary>
+    /// Checks the number of words, allowing one more for <c>noreply</c>, and sets the verb. If the number is wrong,
+    /// refuses the request and returns false.
+    /// </summary>
     private static bool TryBegin(MemcachedVerb verb, in MemcachedWords words, int least, int most, MemcachedRequest request)
     {
         int count = words.Count;
@@ -62,13 +69,17 @@ internal static class TextLine
         return true;
     }
 
-    /// <summary>A value is skipped whenever its length can be read, so that no part of it is taken for a command.</summary>
+    /// <summary>
+    /// Parses a storage command. A valid length is returned even if the command is refused, so that the value is
+    /// skipped and not mistaken for commands.
+    /// </summary>
     private static int ReadStore(MemcachedMode mode, bool isCas, MemcachedWords words, MemcachedRequest request)
     {
         int count = isCas ? 5 : 4;
         if (!TryBegin(MemcachedVerb.Store, words, count, count, request))
             return NoValue;
-        bool isRight = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags) & MemcachedWords.TryTime(words.Next(), out long ttl);
+        bool isRight = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags)
+            & MemcachedWords.TryTime(words.Next(), out long ttl);
         int length = MemcachedWords.LengthOf(words.Next());
         (request.Mode, request.Flags, request.Ttl) = (mode, flags, ttl);
         if (isCas)
@@ -81,7 +92,7 @@ internal static class TextLine
         return length;
     }
 
-    /// <summary>Old clients send a time behind the key, which has to be 0.</summary>
+    /// <summary>Parses a delete. Old clients send a time after the key, which must be 0.</summary>
     private static void ReadDelete(MemcachedWords words, MemcachedRequest request)
     {
         if (!TryBegin(MemcachedVerb.Delete, words, 1, 2, request))

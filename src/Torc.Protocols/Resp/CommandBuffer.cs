@@ -8,21 +8,21 @@ namespace Torc.Protocols.Resp;
 internal readonly record struct ArgumentRange(int Start, int Length);
 
 /// <summary>
-/// One command: its name and arguments as bytes, end to end, and the places where they end. A short command lies inside
-/// this object, which saves two cache misses, and a longer one in pooled arrays.
-/// One owner; reusable without allocation. Spans given out are valid until the next <see cref="Clear"/>,
+/// One command: the concatenated bytes of its name and arguments, and the offset at which each ends. A short command is
+/// stored inside this object, which saves two cache misses, and a longer one in pooled arrays. The buffer has a single
+/// owner, and can be reused without allocation. The spans that it returns are valid until the next <see cref="Clear"/>,
 /// <see cref="Add"/> or read into this buffer.
 /// </summary>
 /// <remarks>
-/// The arguments are copies. Views into the socket's buffers would save the copy of small commands, and cost a pinned
-/// chain of buffers for each command that waits for its quorum; a waiting command is the common case here.
+/// The arguments are copied. Views into the socket's buffers would avoid that, but each command that waits for its
+/// quorum would pin a chain of buffers, and most commands do wait.
 /// </remarks>
 public sealed class CommandBuffer : IDisposable
 {
-    /// <summary>What an argument costs besides its bytes.</summary>
+    /// <summary>The memory overhead of each argument.</summary>
     public const int ArgumentOverheadBytes = sizeof(int);
 
-    /// <summary>Larger arrays are given up by <see cref="Clear"/>: idle connections hold little.</summary>
+    /// <summary><see cref="Clear"/> releases larger arrays, so that idle connections use little memory.</summary>
     public const int RetainedBytesMax = 4 * 1024;
 
     private const int InlineBytesMax = 128, InlineArgumentsMax = 6;
@@ -34,15 +34,16 @@ public sealed class CommandBuffer : IDisposable
     private bool _usesBytes, _usesEnds; // the command has outgrown the inline storage
     private int _length;
     private GradualCopy? _move; // copies the start of the current argument into _bytes
-    private bool _isLarge; // known without a look at the arrays: a command that waited for its quorum has left the processor's caches
+    // Lets Clear avoid touching the arrays, which have left the CPU cache while the command waited for its quorum.
+    private bool _isLarge;
 
     /// <summary>Number of complete arguments, the command's name included.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Bytes of all arguments.</summary>
+    /// <summary>The total length of all arguments.</summary>
     public int ArgumentBytes => _length;
 
-    /// <summary>What the command counts towards <see cref="RespLimits.CommandBytesMax"/>.</summary>
+    /// <summary>The size that counts toward <see cref="RespLimits.CommandBytesMax"/>.</summary>
     public long HeldBytes => _length + (long)Count * ArgumentOverheadBytes;
 
     /// <summary>Bytes of the arrays that this buffer owns, used or not.</summary>
@@ -67,7 +68,7 @@ public sealed class CommandBuffer : IDisposable
         EndArgument();
     }
 
-    /// <summary>Drops the first arguments: what follows them is the command.</summary>
+    /// <summary>Removes leading arguments, so that the next argument becomes the command's name.</summary>
     public void RemoveFirst(int count)
     {
         Span<int> ends = Ends;
@@ -80,7 +81,10 @@ public sealed class CommandBuffer : IDisposable
             ends[index] = ends[index + count] - start;
     }
 
-    /// <summary>Appends the arguments of a line as redis-cli reads one, quotes and escapes included; false when its quotes do not match.</summary>
+    /// <summary>
+    /// Splits a line as redis-cli does, with quotes and escapes, and appends its arguments. Returns false if the quotes
+    /// are unbalanced.
+    /// </summary>
     public bool TryAddLine(ReadOnlySpan<byte> line)
     {
         AppendPart(line, 0);
@@ -102,7 +106,7 @@ public sealed class CommandBuffer : IDisposable
         Count = count;
     }
 
-    /// <summary>Forgets the command; keeps its memory for the next one unless it is large.</summary>
+    /// <summary>Clears the command, and keeps its memory for the next one unless it is large.</summary>
     public void Clear()
     {
         Count = 0;
@@ -113,7 +117,7 @@ public sealed class CommandBuffer : IDisposable
             GiveUpLargeArrays();
     }
 
-    /// <summary>Gives the memory back. The buffer is then empty, and usable.</summary>
+    /// <summary>Returns the arrays to the pool. The buffer is then empty, but still usable.</summary>
     public void Dispose()
     {
         _isLarge = false;
@@ -156,7 +160,9 @@ public sealed class CommandBuffer : IDisposable
             from[..length].CopyTo(to);
     }
 
-    /// <summary>Appends a piece of the argument that is under way; <paramref name="toCome"/> more bytes of it are announced.</summary>
+    /// <summary>
+    /// Appends a piece of the current argument. <paramref name="toCome"/> is the number of bytes still expected.
+    /// </summary>
     internal void AppendPart(ReadOnlySpan<byte> part, long toCome)
     {
         int needed = checked(_length + part.Length);
@@ -187,13 +193,15 @@ public sealed class CommandBuffer : IDisposable
             _move = null;
     }
 
-    /// <summary>Makes the pieces appended since the last argument the next argument.</summary>
+    /// <summary>Completes the argument whose pieces have been appended.</summary>
     internal void EndArgument() => AddEnd(_length);
 
-    /// <summary>Bytes appended after the last argument.</summary>
+    /// <summary>Returns the bytes that were appended after the last complete argument.</summary>
     internal Span<byte> Unended() => Bytes[UnendedStart.._length];
 
-    /// <summary>Makes the first <paramref name="length"/> of the unended bytes the next argument; the rest stays where it is.</summary>
+    /// <summary>
+    /// Turns the first <paramref name="length"/> pending bytes into an argument. The rest remain pending.
+    /// </summary>
     internal void EndArgumentAt(int length)
     {
         Check.That(length >= 0 && length <= _length - UnendedStart);

@@ -56,7 +56,7 @@ public sealed record Dialect
     /// <summary>A consumer group's lag includes the entries that were trimmed before the group read them.</summary>
     public bool LagIncludesTrimmedEntries { get; private init; }
 
-    /// <summary>The position of <c>capa</c> in a line of CLIENT LIST, which is otherwise the last.</summary>
+    /// <summary>In a line of CLIENT LIST, <c>capa</c> follows <c>flags</c> instead of coming last.</summary>
     public bool ListsCapabilitiesAfterFlags { get; private init; }
 
     /// <summary>The caller's own <c>qbuf</c> in CLIENT LIST includes the command that is running.</summary>
@@ -71,28 +71,33 @@ public sealed record Dialect
     /// </summary>
     public string? FieldCountError { get; private init; }
 
-    /// <summary>Takes the name of the command.</summary>
+    /// <summary>Builds the error for a command that is not allowed in MULTI, from the command's name.</summary>
     public Func<string, string> NotInTransactionError { get; private init; } =
         static _ => "ERR Command not allowed inside a transaction";
 
-    /// <summary>Takes whether the command is CLIENT KILL, and whether the invalid ID is a number.</summary>
+    /// <summary>
+    /// Builds the error for an invalid client ID. The arguments say whether the command is CLIENT KILL, and whether the
+    /// ID is a number.
+    /// </summary>
     public Func<bool, bool, string> ClientIdError { get; private init; } =
         static (isForKill, _) => isForKill ? "ERR client-id should be greater than 0" : "ERR Invalid client ID";
 
-    /// <summary>For an invalid numkeys in MSETEX.</summary>
+    /// <summary>The error for an invalid numkeys in MSETEX.</summary>
     public string KeyCountError { get; private init; } = "ERR invalid numkeys value";
 
-    /// <summary>For an MSETEX with fewer keys than its numkeys.</summary>
+    /// <summary>The error for an MSETEX with fewer keys than its numkeys.</summary>
     public string MissingPairsError { get; private init; } = "ERR wrong number of key-value pairs";
 
-    /// <summary>The options that the error for a GEOSEARCH without an area lists.</summary>
+    /// <summary>The shape options that are listed in the error for a GEOSEARCH without a shape.</summary>
     public string GeoShapes { get; private init; } = "BYRADIUS and BYBOX";
 
-    /// <summary>Takes the member that was to be the center of a search.</summary>
+    /// <summary>Builds the error for a geo search whose center member does not exist, from the member's name.</summary>
     public Func<string, string> MissingGeoMemberError { get; private init; } =
         static _ => "ERR could not decode requested zset member";
 
-    /// <summary>The name of the Lua API's table in error messages. Scripts can always use both names.</summary>
+    /// <summary>
+    /// The name of the Lua API's table in error messages. Scripts can always use both redis and server.
+    /// </summary>
     public string ScriptApiName { get; private init; } = "redis";
 
     public string UnknownScriptCommandError { get; private init; } = "ERR Unknown Redis command called from script";
@@ -102,11 +107,16 @@ public sealed record Dialect
 
     public string NotInScriptError { get; private init; } = "ERR This Redis command is not allowed from script";
 
-    /// <summary>Takes the name that follows <c>#!</c> in the first line of a script.</summary>
+    /// <summary>
+    /// Builds the error for an unknown engine, from the name that follows <c>#!</c> in a script's first line.
+    /// </summary>
     public Func<string, string> UnknownEngineError { get; private init; } =
         static engine => $"ERR Unexpected engine in script shebang: #!{engine}";
 
-    /// <summary>Like the next two messages, it has no error code, because the Lua library adds that.</summary>
+    /// <summary>
+    /// The message for redis.call without arguments. Like the next two messages, it has no error code, because the Lua
+    /// library adds that.
+    /// </summary>
     public string EmptyScriptCallMessage { get; private init; } =
         "Please specify at least one argument for this redis lib call";
 

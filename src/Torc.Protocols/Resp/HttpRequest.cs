@@ -3,8 +3,8 @@ using System.Text;
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Recognises an HTTP request by its first or second line. A web page can make a browser send one to a port on the
-/// reader's own machine, with lines in its body that are commands; so the connection ends before they are read.
+/// Recognizes an HTTP request by its first or second line. A malicious web page can make a browser send one to a port
+/// on the user's machine, with commands in its body, so the connection is closed before the body is read.
 /// </summary>
 internal static class HttpRequest
 {
@@ -14,7 +14,10 @@ internal static class HttpRequest
         [.. "PATCH"u8], [.. "TRACE"u8], [.. "CONNECT"u8], [.. "PRI"u8],
     ];
 
-    /// <summary>Redis' test, for any command: <c>POST</c> and <c>Host:</c> are no commands and never will be.</summary>
+    /// <summary>
+    /// Whether a command name is <c>POST</c> or <c>Host:</c>, which are never valid commands. Redis applies the same
+    /// check to every command.
+    /// </summary>
     internal static bool IsAttack(ReadOnlySpan<byte> name) => name.Length switch
     {
         4 => Ascii.EqualsIgnoreCase(name, "POST"u8),
@@ -22,7 +25,10 @@ internal static class HttpRequest
         _ => false,
     };
 
-    /// <summary>A request line: method, target, <c>HTTP/…</c>. For inline commands; none of the methods is a command with two arguments.</summary>
+    /// <summary>
+    /// Whether an inline command is an HTTP request line: method, target, <c>HTTP/…</c>. This cannot match a valid
+    /// command, because no HTTP method is also a command with two arguments.
+    /// </summary>
     internal static bool IsRequestLine(CommandBuffer command)
     {
         if (command.Count != 3 || !command[2].StartsWith("HTTP/"u8))

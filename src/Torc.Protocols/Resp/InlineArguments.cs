@@ -1,10 +1,10 @@
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Splits the line of an inline command as Redis' <c>sdssplitargs</c> does: white space separates; double quotes take
-/// <c>\n \r \t \b \a \xHH</c> and <c>\</c> before any other byte; single quotes take <c>\'</c>; a closing quote must be
-/// followed by white space or the end, unless <see cref="Dialect.JoinsQuotedText"/> applies. Decoding never lengthens,
-/// so it happens in place. NUL is a byte like others.
+/// Splits an inline command as Redis's <c>sdssplitargs</c> does. White space separates arguments. Double quotes allow
+/// the escapes <c>\n \r \t \b \a \xHH</c>, and <c>\</c> before any other byte. Single quotes allow only <c>\'</c>. A
+/// closing quote must be followed by white space or the end of the line, unless <see cref="Dialect.JoinsQuotedText"/>
+/// applies. Decoding never makes the text longer, so it is done in place. NUL has no special meaning.
 /// </summary>
 internal ref struct InlineArguments
 {
@@ -14,7 +14,10 @@ internal ref struct InlineArguments
 
     private InlineArguments(Span<byte> line) => _line = line;
 
-    /// <summary>Turns the unended bytes of <paramref name="command"/>, a line without its end, into arguments; false when quotes do not match.</summary>
+    /// <summary>
+    /// Splits the pending bytes of <paramref name="command"/>, a line without its terminator, into arguments. Returns
+    /// false if the quotes are unbalanced.
+    /// </summary>
     internal static bool TrySplit(CommandBuffer command, bool joinsQuotedText = false)
     {
         var splitter = new InlineArguments(command.Unended());

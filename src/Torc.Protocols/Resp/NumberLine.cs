@@ -47,7 +47,7 @@ internal struct NumberLine
         return Outcome.NeedMore;
     }
 
-    /// <summary>The number, once the line is complete; false when it is none.</summary>
+    /// <summary>Gets the number once the line is complete. Returns false if the line is not a valid number.</summary>
     internal readonly bool TryGet(out long value)
     {
         value = _negative ? -(long)_magnitude : (long)_magnitude;

@@ -1,17 +1,19 @@
 namespace Torc.Protocols.Resp;
 
-/// <summary>What <see cref="RespCommandReader"/> made of the bytes it was given.</summary>
+/// <summary>The result of passing input to <see cref="RespCommandReader"/>.</summary>
 public enum ParseOutcome
 {
-    /// <summary>All input was taken; the command goes on in bytes that have not arrived.</summary>
+    /// <summary>All input was consumed, and more is needed to complete a command.</summary>
     NeedMore,
 
-    /// <summary>One command is in the buffer; the input begins at the byte after it.</summary>
+    /// <summary>A complete command is in the buffer, and the input has been advanced past it.</summary>
     Command,
 
-    /// <summary>A command over a limit was read to its end and not kept: send the error; the input begins at the byte after it.</summary>
+    /// <summary>
+    /// A command exceeded a limit, and was skipped. Send the error, and continue with the remaining input.
+    /// </summary>
     Refused,
 
-    /// <summary>The stream cannot be understood any more: send the error, then close the connection.</summary>
+    /// <summary>An unrecoverable protocol error. Send the error, and then close the connection.</summary>
     Error,
 }

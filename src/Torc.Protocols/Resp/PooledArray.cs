@@ -5,8 +5,8 @@ using Torc.Base;
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Growable arrays for bytes that arrive piece by piece. Small arrays come from the shared pool; large ones do not,
-/// because the pool would keep every size of a doubling sequence, for ever and for each core.
+/// Growable arrays for bytes that arrive piece by piece. Small arrays come from the shared pool. Large arrays do not,
+/// because the pool would permanently retain an array of every intermediate size for each core.
 /// </summary>
 internal static class PooledArray<T>
     where T : unmanaged
@@ -14,7 +14,10 @@ internal static class PooledArray<T>
     private const int PooledBytesMax = 1024 * 1024;
     private const int LengthMin = 32;
 
-    /// <summary>Who has sent so much gets room for all that was announced, and for some options behind it. The system gives that memory only as it is written.</summary>
+    /// <summary>
+    /// Once an array has reached TrustedLength, it grows directly to the announced length, plus SpareLength for options
+    /// that follow the argument. The operating system commits that memory only as it is written.
+    /// </summary>
     private const int BelievedLength = 32 * 1024 * 1024, SpareLength = 4096;
 
     /// <summary>
@@ -36,14 +39,19 @@ internal static class PooledArray<T>
     {
         Check.That(needed > array.Length);
         long doubled = array.Length * 2L;
-        long aimed = array.Length >= BelievedLength && expected > doubled ? expected + SpareLength : Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
+        long aimed = array.Length >= BelievedLength && expected > doubled
+            ? expected + SpareLength
+            : Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
         long length = Math.Min(Math.Max(Math.Max(aimed, needed), LengthMin), Array.MaxLength);
         return IsPooled(length)
             ? ArrayPool<T>.Shared.Rent((int)length)
             : GC.AllocateUninitializedArray<T>((int)length);
     }
 
-    /// <summary>Gives the array up and leaves an empty one. In Debug builds it is overwritten, so that a late reader is seen.</summary>
+    /// <summary>
+    /// Releases the array and replaces it with an empty one. Debug builds overwrite it, to expose any use after
+    /// release.
+    /// </summary>
     internal static void Return(ref T[] array)
     {
         T[] given = array;

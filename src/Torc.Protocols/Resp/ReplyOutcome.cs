@@ -1,14 +1,14 @@
 namespace Torc.Protocols.Resp;
 
-/// <summary>What <see cref="RespReplyReader"/> made of the bytes it was given.</summary>
+/// <summary>The result of passing input to <see cref="RespReplyReader"/>.</summary>
 public enum ReplyOutcome
 {
-    /// <summary>All input was taken; the reply goes on in bytes that have not arrived.</summary>
+    /// <summary>All input was consumed, and more is needed to complete a reply.</summary>
     NeedMore,
 
-    /// <summary>One reply is complete; the input begins at the byte after it.</summary>
+    /// <summary>A reply is complete, and the input has been advanced past it.</summary>
     Reply,
 
-    /// <summary>The server did not speak RESP, or sent more than the limits allow: close the connection.</summary>
+    /// <summary>The server sent invalid RESP, or exceeded a limit. Close the connection.</summary>
     Error,
 }

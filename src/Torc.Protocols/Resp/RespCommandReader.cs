@@ -10,11 +10,11 @@ namespace Torc.Protocols.Resp;
 /// *3 CR LF  $3 CR LF SET CR LF  $1 CR LF k CR LF  $5 CR LF hello CR LF        multibulk
 /// SET k "hello\n" CR LF                                                       inline; LF alone will do
 /// </code>
-/// It may be given its input in any pieces. Every byte is looked at once: what was read lives in the state below and in
-/// the caller's <see cref="CommandBuffer"/>, which must be the same one until the command is complete. So a command costs
-/// time linear in its length however it arrives, and memory in proportion to what has arrived, whatever it announces.
-/// The outcome does not depend on where the input was cut. A command over a limit is read to its end without being kept, and refused there: the next one
-/// begins behind it. After an error the reader repeats that error.
+/// The input may arrive in arbitrary pieces, and the outcome does not depend on where it is split. No input is parsed
+/// again when more arrives: the progress is kept in this object and in the caller's <see cref="CommandBuffer"/>, which
+/// must be the same until the command is complete. So parsing takes linear time, and memory in proportion to the bytes
+/// received, whatever lengths the client announces. A command that exceeds a limit is skipped and then refused, and
+/// parsing continues with the next command. After a protocol error, every further call returns that error.
 /// </summary>
 public sealed class RespCommandReader
 {
@@ -39,13 +39,16 @@ public sealed class RespCommandReader
         Failed,
     }
 
-    /// <summary><c>$0 CR LF CR LF</c>.</summary>
+    /// <summary>The length of <c>$0 CR LF CR LF</c>.</summary>
     private const int ShortestBulkBytes = 6;
 
-    /// <summary><c>*1 CR LF</c>.</summary>
+    /// <summary>The length of <c>*1 CR LF</c>.</summary>
     private const int ShortestCountBytes = 4;
 
-    /// <summary>At most this many digits are looked at ahead; fewer than <see cref="ShortestBulkBytes"/>, so they are in the input.</summary>
+    /// <summary>
+    /// The most digits of a length that the fast path reads. It is below <see cref="ShortestBulkBytes"/>, so one check
+    /// of the input's length covers them.
+    /// </summary>
     private const int ShortLengthDigitsMax = 4;
 
     private const int ShortCountMax = 9;
@@ -62,13 +65,13 @@ public sealed class RespCommandReader
     /// <summary>True between commands: nothing of a next command has been read.</summary>
     public bool AtStart => _stage == Stage.Start && _failure is null;
 
-    /// <summary>Why the command under way will be refused at its end; null when it will not.</summary>
+    /// <summary>The error with which the current command will be refused when it ends, or null.</summary>
     public RespError? Refusal => _refusal;
 
     /// <summary>The announced bytes of the current argument that have not arrived yet, if they will be kept.</summary>
     public int BytesToCome => _stage == Stage.BulkBytes && _refusal is null ? _bytesLeft : 0;
 
-    /// <summary>Forgets a command under way and any error, for use with another connection.</summary>
+    /// <summary>Discards any partial command and any error, so that the reader can serve another connection.</summary>
     public void Reset()
     {
         _stage = Stage.Start;
@@ -77,8 +80,8 @@ public sealed class RespCommandReader
     }
 
     /// <summary>
-    /// Takes bytes from the front of <paramref name="input"/> until one command is in <paramref name="into"/>, the input
-    /// is used up, or it makes no sense. The first byte of a command clears the buffer. Empty commands are passed over.
+    /// Consumes <paramref name="input"/> until a complete command is in <paramref name="into"/>, the input runs out, or
+    /// an error occurs. The first byte of a command clears the buffer. Empty commands are skipped.
     /// </summary>
     public ParseOutcome Read(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits, out RespError? error)
     {
@@ -89,8 +92,8 @@ public sealed class RespCommandReader
     }
 
     /// <summary>
-    /// Reads a command of a few short arguments that has arrived completely, as nearly all commands have. Any other
-    /// input, including every error, is left to the stages, which begin at the same byte.
+    /// The fast path for the common case: a command of a few short arguments that has arrived completely. For any other
+    /// input, including errors, it consumes nothing and leaves the work to the state machine.
     /// </summary>
     private static bool TryReadShortCommand(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
     {
@@ -222,8 +225,8 @@ public sealed class RespCommandReader
     }
 
     /// <summary>
-    /// Takes the arguments that are short and wholly in the input, which is nearly all of them, without walking through
-    /// the stages. Anything else, errors included, is left to the stages, which begin at the same byte.
+    /// Reads the arguments that are short and have arrived completely, as nearly all have, without stepping through the
+    /// state machine. Any other input, including errors, is left to the state machine.
     /// </summary>
     private Progress ReadArguments(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
     {
@@ -342,7 +345,9 @@ public sealed class RespCommandReader
         return Progress.GoOn;
     }
 
-    /// <summary>What is read of the command from now on is not kept; the first reason counts.</summary>
+    /// <summary>
+    /// Marks the command as refused, so that the rest of it is discarded. The first error is the one reported.
+    /// </summary>
     private void Refuse(RespError error, CommandBuffer into)
     {
         _refusal ??= error;

@@ -5,15 +5,18 @@ using Torc.Base;
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Doubles as text in the words of Redis 7.2 (<c>d2string</c> over <c>fpconv_dtoa</c>): integers in full, else the
-/// shortest digits that read back to the same double; <c>inf</c>, <c>-inf</c>, <c>nan</c>, <c>-0</c>.
+/// Formats doubles as Redis 7.2 does (<c>d2string</c> and <c>fpconv_dtoa</c>). Integers are written in full, and other
+/// numbers with the fewest digits that parse back to the same double. The special values are <c>inf</c>, <c>-inf</c>,
+/// <c>nan</c> and <c>-0</c>.
 /// </summary>
 public static class RespDouble
 {
-    /// <summary>No double is longer: sign, 17 digits, point, and an exponent or at most six zeros.</summary>
+    /// <summary>
+    /// An upper bound on the text's length: a sign, 17 digits, a point, and an exponent or a few zeros.
+    /// </summary>
     public const int TextBytesMax = 32;
 
-    // Redis prints a double as an integer when it is one within half of the range of 64 bits.
+    // Redis prints an integral double as an integer if it is within half of the 64-bit range.
     private const double IntegerMagnitudeMax = long.MaxValue / 2;
     private const int ShortestDigitsMax = 17;
 
@@ -35,7 +38,10 @@ public static class RespDouble
         return FormatShortest(value, to);
     }
 
-    /// <summary>Reads what <see cref="Format"/> writes and the spellings of other servers; false when it is no number.</summary>
+    /// <summary>
+    /// Parses the output of <see cref="Format"/>, and the spellings of other servers. Returns false if the text is not
+    /// a number.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
         ReadOnlySpan<byte> unsigned = text.Length > 0 && text[0] is (byte)'-' or (byte)'+' ? text[1..] : text;
@@ -99,7 +105,10 @@ public static class RespDouble
         return count;
     }
 
-    /// <summary>Puts the point where fpconv does: plain up to seven zeros behind or a few in front, else scientific.</summary>
+    /// <summary>
+    /// Chooses the notation as fpconv does: plain if that needs at most seven trailing zeros or a few leading zeros,
+    /// and otherwise scientific.
+    /// </summary>
     private static int Place(ReadOnlySpan<byte> digits, int exponent, Span<byte> to)
     {
         int scientific = exponent + digits.Length - 1;

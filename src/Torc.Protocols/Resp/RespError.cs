@@ -6,15 +6,18 @@ public enum RespErrorKind
     /// <summary>The bytes are not RESP.</summary>
     Malformed,
 
-    /// <summary>Well formed, and over one of the limits.</summary>
+    /// <summary>The input is well formed, but exceeds a limit.</summary>
     TooLarge,
 
-    /// <summary>Over the smaller limits of a connection that has not authenticated.</summary>
+    /// <summary>The input exceeds the lower limits of a connection that has not authenticated.</summary>
     Unauthenticated,
 
-    /// <summary>An HTTP request: a browser may have been talked into attacking this port.</summary>
+    /// <summary>The input is an HTTP request, which may be a cross-protocol attack through a browser.</summary>
     CrossProtocol,
 }
 
-/// <summary>Why a command was refused or a stream given up. <see cref="Message"/> is the error to send, without the leading <c>-</c>.</summary>
+/// <summary>
+/// The reason why a command was refused or a connection must be closed. <see cref="Message"/> is the error to send,
+/// without the leading <c>-</c>.
+/// </summary>
 public sealed record RespError(RespErrorKind Kind, string Message);

@@ -1,20 +1,21 @@
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Every error that <see cref="RespCommandReader"/> can answer with. The words are Redis' own, for programs and people
-/// that know them; where Torc has a limit that Redis has not, the limit is named after them.
+/// All errors that <see cref="RespCommandReader"/> can report. Protocol errors use Redis's wording, because programs
+/// and users recognize it. Errors for Torc's own limits state the limit.
 /// </summary>
 internal static class RespErrors
 {
-    /// <summary>A line after <c>*</c> that is not a number. Nothing to do but to mend the client.</summary>
+    /// <summary>The line after <c>*</c> is not a valid count, which indicates a bug in the client.</summary>
     internal static readonly RespError InvalidMultibulkLength = Malformed("invalid multibulk length");
 
-    /// <summary>A line after <c>$</c> that is not a length.</summary>
+    /// <summary>The line after <c>$</c> is not a valid length.</summary>
     internal static readonly RespError InvalidBulkLength = Malformed("invalid bulk length");
 
     /// <summary>
-    /// A length or an argument that is not followed by CR LF: the client counted its bytes wrongly. Redis 7.2 skips two
-    /// bytes unseen and takes the next argument's bytes for commands; Torc stops.
+    /// A length or an argument is not followed by CR LF, usually because the client miscounted its bytes. Redis 7.2
+    /// skips two bytes without checking them, and may then mistake data for commands. Torc closes the connection
+    /// instead.
     /// </summary>
     internal static readonly RespError InvalidLineEnd = Malformed("invalid CRLF in request");
 

@@ -1,41 +1,50 @@
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Bounds on what one connection may make a node hold. They may change between two commands (a successful AUTH),
-/// never within one.
+/// Limits on the input that a node buffers for one connection. They may change between two commands, as after a
+/// successful AUTH, but never within a command.
 /// </summary>
 public sealed record RespLimits
 {
-    /// <summary>Redis' limits for a connection that must authenticate first and has not yet.</summary>
+    /// <summary>Redis's limit for a connection that still has to authenticate.</summary>
     public const int UnauthenticatedArgumentsMax = 10;
 
     /// <inheritdoc cref="UnauthenticatedArgumentsMax"/>
     public const int UnauthenticatedBulkBytesMax = 16 * 1024;
 
     /// <summary>
-    /// A command over the limits below is read to its end and refused, and the connection goes on. With more arguments than this the connection ends at once, as when
-    /// their count is no number.
+    /// The hard limit on the number of arguments. A command that exceeds only the configurable limits below is skipped
+    /// and refused, and the connection stays open. A count above this limit is a protocol error, which closes the
+    /// connection.
     /// </summary>
     public const int RefusedArgumentsMax = 16 * 1024 * 1024;
 
-    /// <summary>The same for the bytes of one argument; Redis's own limit.</summary>
+    /// <summary>The corresponding hard limit on the length of one argument. It is the same as in Redis.</summary>
     public const int RefusedBulkBytesMax = 512 * 1024 * 1024;
 
-    /// <summary>False while the connection still owes an AUTH: over a limit it is told that, and nothing more.</summary>
+    /// <summary>
+    /// False while the connection still has to authenticate. Exceeding a limit then gives a NOAUTH error.
+    /// </summary>
     public bool Authenticated { get; init; } = true;
 
-    /// <summary>Arguments of one multibulk command. An inline command is bounded by <see cref="InlineBytesMax"/>.</summary>
+    /// <summary>
+    /// The maximum number of arguments in a multibulk command. An inline command is bounded by
+    /// <see cref="InlineBytesMax"/>.
+    /// </summary>
     public int ArgumentsMax { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// Bytes of one argument: half a segment of the log, which is the longest record.
+    /// The maximum length of one argument. The default is the size of the largest log record, which is half a segment.
     /// </summary>
     public int BulkBytesMax { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Bytes of all arguments of one command, each counted with <see cref="CommandBuffer.ArgumentOverheadBytes"/>.</summary>
+    /// <summary>
+    /// The maximum total size of a command's arguments, including <see cref="CommandBuffer.ArgumentOverheadBytes"/> for
+    /// each.
+    /// </summary>
     public int CommandBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Bytes of an inline command or of a line that holds a length, without its line end.</summary>
+    /// <summary>The maximum length of an inline command or of a length line, excluding the line terminator.</summary>
     public int InlineBytesMax { get; init; } = 64 * 1024;
 
     /// <inheritdoc cref="Dialect.JoinsQuotedText"/>

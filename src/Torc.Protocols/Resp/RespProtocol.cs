@@ -1,6 +1,6 @@
 namespace Torc.Protocols.Resp;
 
-/// <summary>The version of RESP that a connection speaks: 2 until its <c>HELLO 3</c>.</summary>
+/// <summary>The RESP version of a connection. It is 2 until the client sends <c>HELLO 3</c>.</summary>
 public enum RespProtocol : byte
 {
     Resp2 = 2,

@@ -5,11 +5,11 @@ using Torc.Base;
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Reads replies of RESP2 and RESP3 into <see cref="RespValue"/> trees, given its input in any pieces. Like
-/// <see cref="RespCommandReader"/> it looks at each byte once, and allocates for what arrived, not for what was announced.
-/// Aggregates under way are on a stack of its own, so that nesting cannot overflow the machine's.
-/// RESP3's streamed strings and aggregates (<c>$?</c>, <c>*?</c>), which no server sends, are errors.
-/// After an error the reader repeats that error.
+/// Parses RESP2 and RESP3 replies into <see cref="RespValue"/> trees. The input may arrive in arbitrary pieces. Like
+/// <see cref="RespCommandReader"/>, it reads each byte once, and allocates for the bytes received, not for announced
+/// lengths. Unfinished aggregates are kept on an explicit stack, so that nesting cannot overflow the call stack.
+/// RESP3's streamed strings and aggregates (<c>$?</c>, <c>*?</c>), which no server sends, are errors. After an error,
+/// every further call returns that error.
 /// </summary>
 public sealed class RespReplyReader(RespReplyLimits limits)
 {
@@ -31,7 +31,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         Failed,
     }
 
-    /// <summary>An aggregate under way: its elements so far and how many values are to come.</summary>
+    /// <summary>An unfinished aggregate: its elements so far, and the number of values still expected.</summary>
     private sealed class Aggregate(byte mark, long left)
     {
         internal readonly byte Mark = mark;
@@ -60,8 +60,9 @@ public sealed class RespReplyReader(RespReplyLimits limits)
     }
 
     /// <summary>
-    /// Takes bytes from the front of <paramref name="input"/> until one reply is complete, the input is used up, or it
-    /// makes no sense. Push messages are replies of kind <see cref="RespKind.Push"/>: the caller tells them from answers.
+    /// Consumes <paramref name="input"/> until a reply is complete, the input runs out, or an error occurs. Push
+    /// messages are returned with the kind <see cref="RespKind.Push"/>, and the caller must separate them from replies
+    /// to commands.
     /// </summary>
     public ReplyOutcome Read(ref ReadOnlySpan<byte> input, out RespValue? reply, out RespError? error)
     {
@@ -109,7 +110,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         return _failure is null ? ReplyOutcome.NeedMore : ReplyOutcome.Error;
     }
 
-    /// <summary>Forgets a reply under way and any error, for use with another connection.</summary>
+    /// <summary>Discards any partial reply and any error, so that the reader can serve another connection.</summary>
     public void Reset()
     {
         ForgetReply();
@@ -284,7 +285,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         return announced == 0 ? CloseAggregate() : GoTo(Stage.Mark);
     }
 
-    /// <summary>Hands a finished value to the aggregate it belongs to, and closes those that it completes.</summary>
+    /// <summary>Adds a finished value to its aggregate, and closes every aggregate that this completes.</summary>
     private Progress Finish(RespValue value)
     {
         if (_attributes.Length > 0)
@@ -309,7 +310,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         RespValue[] items = [.. closed.Items];
         if (closed.Mark == '|')
         {
-            // Attributes describe the value that follows them; they are no value themselves.
+            // Attributes describe the value that follows them, and do not count as a value themselves.
             _attributes = items;
             return GoTo(Stage.Mark);
         }

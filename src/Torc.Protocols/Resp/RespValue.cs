@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Torc.Protocols.Resp;
 
-/// <summary>The type of a reply, RESP2's and RESP3's.</summary>
+/// <summary>The type of a RESP2 or RESP3 reply.</summary>
 public enum RespKind : byte
 {
     SimpleString,
@@ -22,7 +22,8 @@ public enum RespKind : byte
 }
 
 /// <summary>
-/// One reply as a small immutable tree, for clients: the simulator, <c>torc status</c>, tests. The server never makes one.
+/// A parsed reply, as a small immutable tree. It is meant for clients such as the simulator, <c>torc status</c> and
+/// tests. The server writes its replies without it.
 /// </summary>
 public sealed class RespValue
 {
@@ -40,12 +41,12 @@ public sealed class RespValue
     public RespKind Kind { get; }
 
     /// <summary>
-    /// The text of a simple string, error, bulk, big number or double as it was sent; of a verbatim string without its
-    /// format.
+    /// The text of a simple string, error, bulk string, big number or double, as it was sent. For a verbatim string, it
+    /// excludes the format prefix.
     /// </summary>
     public ReadOnlyMemory<byte> Bytes { get; private init; }
 
-    /// <summary>Elements of an array, set or push; of a map its keys and values in turn.</summary>
+    /// <summary>The elements of an array, set or push message, or the alternating keys and values of a map.</summary>
     public IReadOnlyList<RespValue> Items { get; }
 
     /// <summary>The value of an integer; 1 or 0 for a boolean.</summary>
@@ -54,10 +55,10 @@ public sealed class RespValue
     /// <summary>The value of a double.</summary>
     public double Double { get; }
 
-    /// <summary>Of a verbatim string: <c>txt</c> or <c>mkd</c>; else empty.</summary>
+    /// <summary>The format of a verbatim string, <c>txt</c> or <c>mkd</c>. Empty for other types.</summary>
     public string Format { get; private init; } = "";
 
-    /// <summary>Attributes that were sent with the reply: names and values in turn; empty as a rule.</summary>
+    /// <summary>The RESP3 attributes of the reply, as alternating names and values. Usually empty.</summary>
     public IReadOnlyList<RespValue> Attributes { get; internal set; } = [];
 
     public bool IsNull => Kind == RespKind.Null;
@@ -67,7 +68,9 @@ public sealed class RespValue
     /// <summary><see cref="Bytes"/> as UTF-8.</summary>
     public string Text => Encoding.UTF8.GetString(Bytes.Span);
 
-    /// <summary>The value under a text key of a map, or of the flat array that RESP2 sends for one; null when there is none.</summary>
+    /// <summary>
+    /// Looks up a key in a map, or in the flat array that RESP2 sends for a map. Returns null if the key is missing.
+    /// </summary>
     public RespValue? this[string key]
     {
         get
@@ -81,7 +84,7 @@ public sealed class RespValue
         }
     }
 
-    /// <summary>Makes a verbatim string of <c>txt:…</c>.</summary>
+    /// <summary>Parses a verbatim string such as <c>txt:…</c>. Returns null if it has no format prefix.</summary>
     internal static RespValue? TryVerbatim(byte[] payload)
     {
         if (payload.Length <= VerbatimFormatLength || payload[VerbatimFormatLength] != ':')
@@ -93,7 +96,7 @@ public sealed class RespValue
         };
     }
 
-    /// <summary>For people and failure messages, in the manner of redis-cli.</summary>
+    /// <summary>Formats the reply in the style of redis-cli, for display and failure messages.</summary>
     public override string ToString() => Kind switch
     {
         RespKind.Null => "(nil)",

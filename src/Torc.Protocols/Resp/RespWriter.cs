@@ -6,18 +6,18 @@ using Torc.Base;
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// Writes replies, and commands for clients. What RESP2 has no type for goes out as Redis sends it to such a client:
+/// Encodes replies and commands. For a RESP2 client, the RESP3 types are converted as Redis converts them:
 /// <code>
 /// type            RESP3              RESP2
 /// null            _                  $-1  (NullArray: *-1)
-/// map of n        %n                 *2n  keys and values in turn
+/// map of n        %n                 *2n  alternating keys and values
 /// set, push of n  ~n  &gt;n             *n
 /// boolean         #t #f              :1 :0
 /// double          ,1.5               $3   1.5
 /// big number      (123               $3   123
 /// verbatim        =7  txt:abc        $3   abc
 /// </code>
-/// A header announces elements; the caller writes as many. Nothing here allocates.
+/// After a header, the caller must write the announced number of elements. No method allocates.
 /// </summary>
 public static class RespWriter
 {
@@ -35,19 +35,21 @@ public static class RespWriter
     /// <summary><c>+OK</c>.</summary>
     public static void Ok(this ByteWriter to) => to.Write("+OK\r\n"u8);
 
-    /// <summary><c>-text</c>: its first word is the code a program tests, for example <c>WRONGTYPE</c>. CR and LF become spaces.</summary>
+    /// <summary>
+    /// <c>-text</c>. The first word is the error code, such as <c>WRONGTYPE</c>. CR and LF become spaces.
+    /// </summary>
     public static void Error(this ByteWriter to, ReadOnlySpan<byte> text) => Line(to, (byte)'-', text);
 
     /// <inheritdoc cref="Error(ByteWriter, ReadOnlySpan{byte})"/>
     public static void Error(this ByteWriter to, string text) => Line(to, (byte)'-', text);
 
-    /// <summary>The last words to a client whose stream makes no sense.</summary>
+    /// <summary>Writes a protocol error.</summary>
     public static void Error(this ByteWriter to, RespError error) => Line(to, (byte)'-', error.Message);
 
     /// <summary><c>:value</c>.</summary>
     public static void Integer(this ByteWriter to, long value) => Header(to, (byte)':', value);
 
-    /// <summary>A string of any bytes.</summary>
+    /// <summary>Writes a binary-safe bulk string.</summary>
     public static void Bulk(this ByteWriter to, ReadOnlySpan<byte> data)
     {
         Span<byte> reply = to.GetSpan(checked(HeaderBytesMax + data.Length + LineEnd.Length));
@@ -57,7 +59,7 @@ public static class RespWriter
         to.Advance(start + data.Length + LineEnd.Length);
     }
 
-    /// <summary>A string of so many bytes, which the caller is to fill in.</summary>
+    /// <summary>Writes a bulk string of the given length, and returns its content for the caller to fill in.</summary>
     public static Span<byte> BulkToFill(this ByteWriter to, int length)
     {
         Header(to, (byte)'$', length);
@@ -83,11 +85,11 @@ public static class RespWriter
         Bulk(to, text[..FormatInteger(value, text)]);
     }
 
-    /// <summary>No value where a string would be.</summary>
+    /// <summary>Writes a null in place of a bulk string.</summary>
     public static void Null(this ByteWriter to, RespProtocol protocol) =>
         to.Write(protocol == RespProtocol.Resp3 ? "_\r\n"u8 : "$-1\r\n"u8);
 
-    /// <summary>No value where an array would be.</summary>
+    /// <summary>Writes a null in place of an array.</summary>
     public static void NullArray(this ByteWriter to, RespProtocol protocol) =>
         to.Write(protocol == RespProtocol.Resp3 ? "_\r\n"u8 : "*-1\r\n"u8);
 
@@ -107,7 +109,7 @@ public static class RespWriter
     public static void SetHeader(this ByteWriter to, int count, RespProtocol protocol) =>
         CountHeader(to, protocol == RespProtocol.Resp3 ? (byte)'~' : (byte)'*', count);
 
-    /// <summary>A message that answers no command; <paramref name="count"/> elements follow.</summary>
+    /// <summary>An out-of-band push message; <paramref name="count"/> elements follow.</summary>
     public static void PushHeader(this ByteWriter to, int count, RespProtocol protocol) =>
         CountHeader(to, protocol == RespProtocol.Resp3 ? (byte)'>' : (byte)'*', count);
 
@@ -138,7 +140,10 @@ public static class RespWriter
             Bulk(to, digits);
     }
 
-    /// <summary>Text for people. <paramref name="format"/> has three letters: <c>txt</c> or <c>mkd</c>.</summary>
+    /// <summary>
+    /// Writes text that clients should display as it is. <paramref name="format"/> has three letters: <c>txt</c> or
+    /// <c>mkd</c>.
+    /// </summary>
     public static void VerbatimString(this ByteWriter to, ReadOnlySpan<byte> format, ReadOnlySpan<byte> text, RespProtocol protocol)
     {
         Check.That(format.Length == 3);
@@ -228,7 +233,9 @@ public static class RespWriter
         return length + LineEnd.Length;
     }
 
-    /// <summary>Up to three digits: the lengths of nearly all strings.</summary>
+    /// <summary>
+    /// A fast path for numbers of up to three digits, which covers the lengths of nearly all strings.
+    /// </summary>
     private static int FormatSmall(uint value, Span<byte> to)
     {
         uint tens = value / 10, hundreds = value / 100;

@@ -2,7 +2,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Collects the code of one function, and gives out its registers as a stack.</summary>
+/// <summary>Collects the bytecode of one Lua function, and allocates its registers in stack order.</summary>
 internal sealed class CodeWriter(FunctionExpression function, string chunk)
 {
     private const int RegistersMax = 250;
@@ -20,16 +20,16 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     /// <summary>The next free register.</summary>
     public int Free { get; private set; }
 
-    /// <summary>Registers below hold local variables.</summary>
+    /// <summary>The number of registers, starting at 0, that hold local variables.</summary>
     public int Locals { get; set; }
 
-    /// <summary>The line of what is written next.</summary>
+    /// <summary>The source line of the next instruction.</summary>
     public int Line { get; set; }
 
-    /// <summary>The place of the next instruction.</summary>
+    /// <summary>The index of the next instruction.</summary>
     public int Here => _code.Count;
 
-    /// <summary>Takes the next registers; returns the first.</summary>
+    /// <summary>Allocates consecutive registers, and returns the first.</summary>
     public int Reserve(int count = 1)
     {
         int first = Free;
@@ -38,7 +38,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         return Free <= RegistersMax ? first : throw new CompileError($"{chunk}:{Line}: function or expression too complex");
     }
 
-    /// <summary>Gives back all registers from <paramref name="first"/> on.</summary>
+    /// <summary>Frees <paramref name="first"/> and all higher registers.</summary>
     public void Release(int first) => Free = first;
 
     public int Emit(Op op, int a = 0, int b = 0, int c = 0, int d = 0, bool flag = false)
@@ -48,7 +48,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         return _code.Count - 1;
     }
 
-    /// <summary>Lets a jump lead to the next instruction.</summary>
+    /// <summary>Sets a jump's target to the next instruction.</summary>
     public void Land(int jump) => Land(jump, Here);
 
     public void Land(int jump, int target) => _code[jump] = _code[jump] with { D = target };
@@ -59,7 +59,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
             Land(jump);
     }
 
-    /// <summary>Remembers what the last instruction's operand is called.</summary>
+    /// <summary>Records the source name of an operand of the last instruction, for runtime error messages.</summary>
     public void Name(int operand, Expression expression)
     {
         (string Kind, LuaString Name)? name = expression switch
@@ -96,7 +96,9 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
 
     public Prototype Finish() => new()
     {
-        Bytes = _code.Count * 24L + _names.Count * 80L + _constants.Sum(one => 16 + (one.Text is { } text ? text.Length + LuaString.OverheadBytes : 0)) + _functions.Sum(one => one.Bytes),
+        Bytes = _code.Count * 24L + _names.Count * 80L
+            + _constants.Sum(one => 16 + (one.Text is { } text ? text.Length + LuaString.OverheadBytes : 0))
+            + _functions.Sum(one => one.Bytes),
         Code = [.. _code],
         Lines = [.. _lines],
         Constants = [.. _constants],

@@ -1,4 +1,4 @@
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Source that is no Lua. The message is the one a user reads.</summary>
+/// <summary>An error in compiling Lua source. The message is shown to the user.</summary>
 internal sealed class CompileError(string message) : Exception(message);

@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Writes the code of expressions: into a register, as an operand, or as a jump.</summary>
+/// <summary>
+/// Compiles Lua expressions to bytecode, which yields a value in a register, an operand, or a conditional jump.
+/// </summary>
 internal sealed class ExpressionCompiler(CodeWriter code)
 {
     private const int ListBatch = 50;
@@ -75,7 +77,9 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         code.Release(mark);
     }
 
-    /// <summary>A constant, a local's own register, or a new register with the value.</summary>
+    /// <summary>
+    /// Compiles an expression to an operand: a constant, a local variable's register, or a new register with the value.
+    /// </summary>
     public int Operand(Expression expression)
     {
         if (expression is ConstantExpression constant && code.Constant(constant.Value) is < Instruction.ConstantBit and int index)
@@ -87,7 +91,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         return register;
     }
 
-    /// <summary>Puts exactly <paramref name="count"/> values into new registers; what is too much is evaluated and dropped.</summary>
+    /// <summary>
+    /// Puts exactly <paramref name="count"/> values into new registers. Extra values are evaluated and discarded, and
+    /// missing values are nil.
+    /// </summary>
     public void Exactly(List<Expression> values, int count)
     {
         int first = code.Free;
@@ -107,7 +114,9 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             code.Emit(Op.LoadNil, code.Reserve(count - values.Count), count - values.Count);
     }
 
-    /// <summary>Puts all values into new registers; returns their number plus one, or 0 when it is known only as the code runs.</summary>
+    /// <summary>
+    /// Puts all values into new registers. Returns their number plus one, or 0 if it is known only at run time.
+    /// </summary>
     public int All(List<Expression> values)
     {
         for (int at = 0; at < values.Count; at++)
@@ -124,7 +133,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
 
     public static bool IsMany(Expression expression) => expression is CallExpression or VarargExpression;
 
-    /// <summary>A call or the variable arguments, from the next free register on; -1 wants all values.</summary>
+    /// <summary>
+    /// Compiles a call or <c>...</c>, with its results starting at the next free register. If <paramref name="wanted"/>
+    /// is -1, all results are kept.
+    /// </summary>
     public void Many(Expression expression, int wanted)
     {
         if (expression is CallExpression call)
@@ -162,7 +174,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             code.Reserve(wanted);
     }
 
-    /// <summary>Jumps when the expression is as true as <paramref name="when"/>, and goes on otherwise. The jumps still have to land.</summary>
+    /// <summary>
+    /// Emits code that jumps if the expression's truth value equals <paramref name="when"/>, and falls through
+    /// otherwise. The caller must patch the targets of the jumps.
+    /// </summary>
     public void JumpIf(Expression expression, bool when, List<int> jumps)
     {
         int mark = code.Free;
@@ -172,7 +187,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 JumpIf(not.Operand, !when, jumps);
                 break;
             case BinaryExpression { Operation: TokenKind.And or TokenKind.Or } logical:
-                bool decides = logical.Operation == TokenKind.Or; // the truth of the left side that decides
+                bool decides = logical.Operation == TokenKind.Or; // the left value that short-circuits
                 List<int> decided = decides == when ? jumps : [];
                 JumpIf(logical.Left, decides, decided);
                 JumpIf(logical.Right, when, jumps);
@@ -210,7 +225,8 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         switch (binary.Operation)
         {
             case TokenKind.And or TokenKind.Or:
-                int result = target < code.Locals ? code.Reserve() : target; // the right side may read the variable
+                // Use a temporary if the target is a variable, because the right side may still read it.
+                int result = target < code.Locals ? code.Reserve() : target;
                 To(binary.Left, result);
                 int decided = code.Emit(Op.Test, b: result, flag: binary.Operation == TokenKind.Or);
                 To(binary.Right, result);
@@ -291,10 +307,15 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             code.Emit(Op.Move, target, result);
     }
 
-    /// <summary>Whether a value can be built in place: the register was taken last, and holds no variable.</summary>
+    /// <summary>
+    /// Whether a value can be built in place, because the register is the topmost one and holds no variable.
+    /// </summary>
     private bool IsLast(int register) => register == code.Free - 1 && register >= code.Locals;
 
-    /// <summary>Lua 5.1 keeps sizes as a small floating-point number, rounded up; it shows in the order of keys.</summary>
+    /// <summary>
+    /// Rounds a table size up as Lua 5.1's 8-bit floating-point encoding does. The size affects the iteration order of
+    /// keys, so it has to match.
+    /// </summary>
     private static int RoundedSize(int size)
     {
         int exponent = 0;

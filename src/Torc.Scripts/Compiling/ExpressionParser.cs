@@ -2,7 +2,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Reads expressions by the precedence of their operators.</summary>
+/// <summary>Parses Lua expressions by precedence climbing.</summary>
 internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpression> parseFunctionBody)
 {
     /// <summary>How deep statements and expressions may nest.</summary>
@@ -12,7 +12,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
 
     private int _nesting;
 
-    /// <summary>The function that is being read.</summary>
+    /// <summary>The scope of the function that is being parsed.</summary>
     public FunctionScope Scope { get; set; } = null!;
 
     public void Enter()
@@ -33,7 +33,9 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
         return list;
     }
 
-    /// <summary>A name or an expression in parentheses, with all indexes and calls behind it.</summary>
+    /// <summary>
+    /// Parses a name or a parenthesized expression, and any index operations and calls that follow it.
+    /// </summary>
     public Expression ParsePrimary()
     {
         Expression result = ParsePrefix();
@@ -190,13 +192,15 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
 
     private static Expression? FoldBinary(TokenKind operation, Expression left, Expression right)
     {
-        if (operation is < TokenKind.Plus or > TokenKind.Caret || left is not ConstantExpression { Value.IsNumber: true } one || right is not ConstantExpression { Value.IsNumber: true } other)
+        if (operation is < TokenKind.Plus or > TokenKind.Caret
+            || left is not ConstantExpression { Value.IsNumber: true } one
+            || right is not ConstantExpression { Value.IsNumber: true } other)
             return null;
         double value = LuaArithmetic.Compute(operation - TokenKind.Plus, one.Value.Number, other.Value.Number);
         return double.IsNaN(value) ? null : new ConstantExpression(value) { Line = left.Line };
     }
 
-    /// <summary>How strongly an operator binds what is before and after it.</summary>
+    /// <summary>Returns an operator's left and right precedence. They differ for right-associative operators.</summary>
     private static (int Before, int After) Precedence(TokenKind operation) => operation switch
     {
         TokenKind.Or => (1, 1),

@@ -2,7 +2,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>A local variable. One that an inner function uses lives in a cell instead of a register.</summary>
+/// <summary>
+/// A local variable. If a closure captures it, its value is stored in a heap-allocated cell instead of directly in a
+/// register.
+/// </summary>
 internal sealed class LocalVariable(LuaString name)
 {
     public LuaString Name => name;
@@ -12,10 +15,13 @@ internal sealed class LocalVariable(LuaString name)
     public int Register { get; set; } = -1;
 }
 
-/// <summary>A variable of an outer function: a local of the next one out, or one that this has itself from further out.</summary>
+/// <summary>
+/// An upvalue, which refers either to a local variable of the enclosing function, or to one of that function's own
+/// upvalues.
+/// </summary>
 internal readonly record struct Capture(LuaString Name, LocalVariable? Local, int OuterIndex);
 
-/// <summary>Which names a function sees while it is parsed.</summary>
+/// <summary>Tracks the variables that are visible in a Lua function while it is parsed.</summary>
 internal sealed class FunctionScope(FunctionScope? outer, int line)
 {
     public const int LocalsMax = 200;
@@ -34,7 +40,7 @@ internal sealed class FunctionScope(FunctionScope? outer, int line)
 
     public List<Capture> Captures { get; } = [];
 
-    /// <summary>Pass to <see cref="CloseBlock"/>.</summary>
+    /// <summary>Opens a block, and returns the marker to pass to <see cref="CloseBlock"/>.</summary>
     public int OpenBlock() => _visible.Count;
 
     public void CloseBlock(int opened) => _visible.RemoveRange(opened, _visible.Count - opened);

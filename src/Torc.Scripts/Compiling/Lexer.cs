@@ -3,7 +3,9 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Cuts source into tokens, with one token of look-ahead. Equal names and texts become one object.</summary>
+/// <summary>
+/// Splits Lua source into tokens, with one token of lookahead. Names and string literals are interned.
+/// </summary>
 internal sealed class Lexer
 {
     private readonly byte[] _source;
@@ -61,7 +63,7 @@ internal sealed class Lexer
             throw Error($"'{Token.WordOf(kind)}' expected");
     }
 
-    /// <summary>Takes what closes <paramref name="opening"/>.</summary>
+    /// <summary>Consumes the closing token that matches <paramref name="opening"/>, or throws.</summary>
     public void TakeMatch(TokenKind kind, TokenKind opening, int line)
     {
         if (Current.Kind != kind && line != Current.Line)
@@ -184,7 +186,10 @@ internal sealed class Lexer
         return new Token(TokenKind.Number, _line, start, _at, null, value);
     }
 
-    /// <summary>The number of = between two opening brackets here, or -1.</summary>
+    /// <summary>
+    /// Returns the number of equals signs in the opening long bracket at the current position, such as 2 for
+    /// <c>[==[</c>, or -1 if there is none.
+    /// </summary>
     private int LongBracketLevel()
     {
         int level = 0;
@@ -232,7 +237,7 @@ internal sealed class Lexer
         return new Token(TokenKind.Text, _line, start, _at, Intern(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(text)));
     }
 
-    /// <summary>A literal as far as it was read, for errors.</summary>
+    /// <summary>Returns the part of a string literal that has been read so far, for error messages.</summary>
     private static string Read(int quote, List<byte> text) => (char)quote + Encoding.Latin1.GetString([.. text]);
 
     private void ReadEscape(List<byte> text, int quote)

@@ -2,7 +2,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Reads the statements of a chunk; <see cref="ExpressionParser"/> reads what is in them.</summary>
+/// <summary>Parses the statements of a Lua chunk. <see cref="ExpressionParser"/> parses their expressions.</summary>
 internal sealed class Parser
 {
     private readonly Lexer _lexer;
@@ -174,7 +174,7 @@ internal sealed class Parser
         List<Statement> body = ParseStatements();
         _loops--;
         _lexer.TakeMatch(TokenKind.Until, TokenKind.Repeat, line);
-        Expression condition = _expressions.Parse(); // it sees the locals of the body
+        Expression condition = _expressions.Parse(); // the body's locals are still in scope
         Scope.CloseBlock(opened);
         return new RepeatStatement(body, condition) { Line = line };
     }
@@ -247,7 +247,8 @@ internal sealed class Parser
     private ReturnStatement ParseReturn(int line)
     {
         _lexer.Advance();
-        bool isEmpty = _lexer.Current.Kind is TokenKind.End or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndBlock or TokenKind.Until or TokenKind.Semicolon;
+        bool isEmpty = _lexer.Current.Kind is TokenKind.End or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndBlock
+            or TokenKind.Until or TokenKind.Semicolon;
         return new ReturnStatement(isEmpty ? [] : _expressions.ParseList()) { Line = line };
     }
 

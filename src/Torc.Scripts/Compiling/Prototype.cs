@@ -2,7 +2,9 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>A compiled function. Immutable: machines of any thread share it.</summary>
+/// <summary>
+/// A compiled Lua function. Its code is immutable, so interpreters on different threads can share it.
+/// </summary>
 internal sealed class Prototype
 {
     public required Instruction[] Code { get; init; }
@@ -17,7 +19,7 @@ internal sealed class Prototype
     /// <summary>The line of each instruction.</summary>
     public required int[] Lines { get; init; }
 
-    /// <summary>What operands are called in the source, in the order of the code.</summary>
+    /// <summary>The source names of operands, for error messages, in instruction order.</summary>
     public required OperandName[] Names { get; init; }
 
     public required int ParameterCount { get; init; }
@@ -26,16 +28,21 @@ internal sealed class Prototype
 
     public required int RegisterCount { get; init; }
 
-    /// <summary>The chunk as errors name it; empty for functions of the library, which have no lines.</summary>
+    /// <summary>
+    /// The chunk name for error messages. It is empty for built-in functions, whose lines are never reported.
+    /// </summary>
     public required string Chunk { get; init; }
 
-    /// <summary>Memory of the code, its constants and the functions within.</summary>
+    /// <summary>The estimated memory of the code, its constants and its nested functions.</summary>
     public required long Bytes { get; init; }
 
-    /// <summary>As of a <see cref="LuaObject"/>: only code that a script compiled itself counts, and that belongs to one machine.</summary>
+    /// <summary>
+    /// The memory accounting pass that last counted this code, as for a <see cref="LuaObject"/>. Only code that a
+    /// script compiled at run time is counted, and such code is never shared between interpreters.
+    /// </summary>
     public int Census { get; set; } = Heap.Uncounted;
 
-    /// <summary>Lets the code count for the script that holds it.</summary>
+    /// <summary>Makes this code and its nested functions count toward the script's memory limit.</summary>
     public void Count()
     {
         Census = 0;
@@ -55,8 +62,13 @@ internal sealed class Prototype
     }
 }
 
-/// <summary>A register of the function that creates the closure, or one of its own captured variables.</summary>
+/// <summary>
+/// The source of an upvalue: a register of the function that creates the closure, or one of that function's own
+/// upvalues.
+/// </summary>
 internal readonly record struct CaptureSource(bool IsRegister, int Index);
 
-/// <summary>A kind, such as <c>global</c>, and a name.</summary>
+/// <summary>
+/// Describes an instruction's operand in error messages, with a kind such as <c>global</c> and a name.
+/// </summary>
 internal readonly record struct OperandName(int Instruction, int Operand, string Kind, string Name);

@@ -1,6 +1,6 @@
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Writes the code of a function's statements.</summary>
+/// <summary>Compiles the statements of a Lua function to bytecode.</summary>
 internal sealed class StatementCompiler
 {
     private readonly CodeWriter _code;
@@ -29,7 +29,7 @@ internal sealed class StatementCompiler
         return code.Finish();
     }
 
-    /// <summary>Makes the last registers taken these variables.</summary>
+    /// <summary>Binds the variables to the most recently allocated registers.</summary>
     private void Declare(List<LocalVariable> variables)
     {
         int first = _code.Free - variables.Count;
@@ -64,7 +64,7 @@ internal sealed class StatementCompiler
             case LocalStatement local:
                 _expressions.Exactly(local.Values, local.Variables.Count);
                 Declare(local.Variables);
-                return; // its registers stay
+                return; // the variables' registers stay allocated
             case LocalFunctionStatement local:
                 WriteLocalFunction(local);
                 return;
@@ -124,7 +124,8 @@ internal sealed class StatementCompiler
             AssignOne(assignment.Targets[0], assignment.Values[0]);
             return;
         }
-        // Tables and keys are kept aside first: an assignment to a variable must not change where another one goes.
+        // Evaluate the tables and keys first, so that in "i, t[i] = ..." assigning to i does not change the other
+        // target.
         var places = new List<(int Table, int Key)>();
         foreach (Expression target in assignment.Targets)
             places.Add(target is IndexExpression index ? (Aside(index.Target), Aside(index.Key)) : default);
@@ -246,7 +247,7 @@ internal sealed class StatementCompiler
         int locals = _code.Locals, state = _code.Free;
         _expressions.Exactly(loop.Iterator, 3);
         int enter = _code.Emit(Op.Jump), start = _code.Here;
-        _code.Reserve(3); // the iterator is called here
+        _code.Reserve(3); // make sure that the frame has room for calling the iterator
         _code.Release(state + 3);
         _code.Reserve(loop.Variables.Count);
         Declare(loop.Variables);

@@ -2,7 +2,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Compiling;
 
-/// <summary>An expression, with the line that its errors name.</summary>
+/// <summary>An expression in the Lua syntax tree, with its source line for error messages.</summary>
 internal abstract class Expression
 {
     public int Line { get; init; }
@@ -60,7 +60,10 @@ internal sealed class BinaryExpression(TokenKind operation, Expression left, Exp
     public Expression Right => right;
 }
 
-/// <summary>A sign, <c>not</c> or <c>#</c>; <see cref="TokenKind.OpenParen"/> is a pair of parentheses, which cuts many values to one.</summary>
+/// <summary>
+/// Unary minus, <c>not</c> or <c>#</c>. The operation <see cref="TokenKind.OpenParen"/> stands for parentheses, which
+/// truncate multiple results to one value.
+/// </summary>
 internal sealed class UnaryExpression(TokenKind operation, Expression operand) : Expression
 {
     public TokenKind Operation => operation;
@@ -94,7 +97,9 @@ internal sealed class LocalStatement(List<LocalVariable> variables, List<Express
     public List<Expression> Values => values;
 }
 
-/// <summary>The variable exists before its function does, so that it can call itself.</summary>
+/// <summary>
+/// <c>local function</c>. The variable is declared before the function's body, so that the function can call itself.
+/// </summary>
 internal sealed class LocalFunctionStatement(LocalVariable variable, FunctionExpression function) : Statement
 {
     public LocalVariable Variable => variable;

@@ -11,20 +11,25 @@ internal enum TokenKind : byte
     Unknown,
 }
 
-/// <summary>A word of the source. Names and texts carry their bytes, numbers their value.</summary>
+/// <summary>
+/// A token of Lua source. Names and string literals carry their bytes, and numbers carry their value.
+/// </summary>
 internal readonly record struct Token(TokenKind Kind, int Line, int Start, int End, LuaString? Text = null, double Number = 0)
 {
     private static readonly string[] Words =
     [
         "<eof>", "<name>", "<string>", "<number>",
-        "and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local", "nil", "not", "or", "repeat", "return", "then", "true", "until", "while",
+        "and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local", "nil", "not",
+        "or", "repeat", "return", "then", "true", "until", "while",
         "+", "-", "*", "/", "%", "^", "#", "==", "~=", "<=", ">=", "<", ">", "=",
         "(", ")", "{", "}", "[", "]", ";", ":", ",", ".", "..", "...",
     ];
 
     public static string WordOf(TokenKind kind) => Words[(int)kind];
 
-    /// <summary>The reserved word of these bytes, or <see cref="TokenKind.Name"/>.</summary>
+    /// <summary>
+    /// Returns the kind of a reserved word, or <see cref="TokenKind.Name"/> if the name is not reserved.
+    /// </summary>
     public static TokenKind Reserved(ReadOnlySpan<byte> name)
     {
         for (TokenKind kind = TokenKind.And; kind <= TokenKind.While; kind++)

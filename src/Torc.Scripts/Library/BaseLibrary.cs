@@ -4,7 +4,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The global functions, without those that read files, print, or change environments.</summary>
+/// <summary>Lua's base library, without the functions that read files, print, or change environments.</summary>
 internal static class BaseLibrary
 {
     private const int UnpackMax = 8000;
@@ -49,7 +49,9 @@ internal static class BaseLibrary
         return value.IsNil ? 0 : call.Return(index, value);
     }
 
-    /// <summary>Compiles source that a script made: the function, or nil and the error.</summary>
+    /// <summary>
+    /// Implements <c>loadstring</c>, which returns the compiled function, or nil and an error message.
+    /// </summary>
     public static int LoadString(NativeCall call)
     {
         LuaString source = call.Text(1);
@@ -68,7 +70,10 @@ internal static class BaseLibrary
         }
     }
 
-    /// <summary>How errors name a chunk: <c>=</c> and <c>@</c> mark a name, and all else is source, which is cut short.</summary>
+    /// <summary>
+    /// Returns a chunk's name for error messages. As in Lua, a leading <c>=</c> or <c>@</c> marks an explicit name.
+    /// Anything else is source text, which is abbreviated.
+    /// </summary>
     private static string ChunkName(string source)
     {
         const int NameMax = 59, SourceMax = 44;

@@ -4,10 +4,10 @@ using Torc.Scripts.Running;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Operations on numbers as 32 bits with a sign.</summary>
+/// <summary>Lua's <c>bit</c> library: bitwise operations on signed 32-bit integers.</summary>
 internal static class BitLibrary
 {
-    // Adding it leaves the integer in the low bits of the double, rounded to even.
+    // 2^52 + 2^51. Adding it to a double leaves the value, rounded to even, in the low bits of the mantissa.
     private const double Shifter = 6755399441055744.0;
 
     public static void Add(LibraryTable table) => table

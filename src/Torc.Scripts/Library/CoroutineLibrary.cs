@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Coroutines. The machine itself switches between them.</summary>
+/// <summary>
+/// Lua's <c>coroutine</c> library. The bodies of resume and yield are empty, because the interpreter switches
+/// coroutines itself.
+/// </summary>
 internal static class CoroutineLibrary
 {
     public static void Add(LibraryTable table) => table

@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The globals of a machine: those of scripts and functions, and the few of a library while it is loaded.</summary>
+/// <summary>
+/// The two global environments of a Lua interpreter: the full one for scripts and functions, and a minimal one for
+/// FUNCTION LOAD.
+/// </summary>
 internal sealed class GlobalTables
 {
     private static readonly LuaString Keys = LuaString.Constant("KEYS");
@@ -22,7 +25,7 @@ internal sealed class GlobalTables
 
     public LuaTable Loading { get; }
 
-    /// <summary>Makes all as it was before the last script.</summary>
+    /// <summary>Resets the state that a script can change: the cjson settings and the random seed.</summary>
     public void Reset(int seed)
     {
         _json.Set(JsonOptions.Default);
@@ -51,7 +54,7 @@ internal sealed class GlobalTables
         MessagePackLibrary.Add(Room("cmsgpack"));
         LibraryTable redis = Room("redis");
         RedisLibrary.Add(redis);
-        globals.Add("server", redis.Table); // Valkey's name
+        globals.Add("server", redis.Table); // Valkey's alias for the redis table
         LibraryTable clock = Room("os");
         clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
         state.TextMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
@@ -82,7 +85,7 @@ internal sealed class GlobalTables
         return globals.Table;
     }
 
-    /// <summary>Makes a table read-only, and its missing names errors.</summary>
+    /// <summary>Makes a table read-only, and makes reading an undefined name an error.</summary>
     private static void Guard(LuaState state, LuaTable table)
     {
         table.Metatable = new LibraryTable(state).Add("__index", FailMissing).Table;

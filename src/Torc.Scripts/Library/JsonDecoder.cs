@@ -5,7 +5,9 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Reads JSON into values. Errors name the token that was found, and where.</summary>
+/// <summary>
+/// Parses JSON into Lua values for <c>cjson.decode</c>. An error reports the unexpected token and its position.
+/// </summary>
 internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, Heap heap)
 {
     private readonly ReadOnlySpan<byte> _text = text;
@@ -142,7 +144,9 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
         return true;
     }
 
-    /// <summary>Numbers that C reads and JSON has not: +1, 01, hexadecimal, inf and nan.</summary>
+    /// <summary>
+    /// Whether the input is a number that C's strtod accepts but JSON does not: +1, 01, hexadecimal, inf or nan.
+    /// </summary>
     private readonly bool IsInvalidNumber()
     {
         int sign = Peek() == '-' ? 1 : 0, first = Peek(sign);
@@ -191,7 +195,7 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
         _token = new JsonToken(JsonKind.Text, start, heap.NewString(decoded.Written));
     }
 
-    /// <summary>Returns what is wrong with it, if anything.</summary>
+    /// <summary>Decodes an escape sequence. Returns an error message, or null on success.</summary>
     private string? ReadEscape(TextBuilder to)
     {
         int kind = Peek(1), simple = "\"\\/bfnrt"u8.IndexOf((byte)kind);
@@ -248,6 +252,6 @@ internal readonly record struct JsonToken(JsonKind Kind, int Start, LuaValue Val
     private static readonly string[] Names =
         ["T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN", "T_ARR_END", "T_COLON", "T_COMMA", "T_STRING", "T_NUMBER", "T_BOOLEAN", "T_NULL", "T_END"];
 
-    /// <summary>What errors call it.</summary>
+    /// <summary>The token's name in error messages.</summary>
     public string Name => Error ?? Names[(int)Kind];
 }

@@ -5,7 +5,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Writes a value as JSON: tables with keys from 1 up as arrays, others, and empty ones, as objects.</summary>
+/// <summary>
+/// Encodes a Lua value as JSON. A table whose keys are all positive integers becomes an array. Other tables, including
+/// empty ones, become objects.
+/// </summary>
 internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDisposable
 {
     private readonly TextBuilder _to = new(call.Heap);
@@ -63,7 +66,7 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
         _tables.Close(table, depth - 1, opened, _to.Length);
     }
 
-    /// <summary>The last index, or -1 when the table is no array.</summary>
+    /// <summary>Returns the table's highest index, or -1 if it must be encoded as an object.</summary>
     private int ArrayLength(LuaTable table)
     {
         int last = 0, count = 0;
@@ -71,7 +74,8 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
         {
             if (!key.IsNumber || key.Number < 1 || Math.Floor(key.Number) != key.Number)
                 return -1;
-            last = Math.Max(last, LuaArithmetic.ToInt32(key.Number)); // larger keys do not count, as in Redis
+            // As in Redis, keys that do not fit in 32 bits are ignored.
+            last = Math.Max(last, LuaArithmetic.ToInt32(key.Number));
         }
         bool isSparse = options.SparseRatio > 0 && last > count * (double)options.SparseRatio && last > options.SparseSafe;
         if (isSparse && options.ConvertSparse == JsonOptions.Off)

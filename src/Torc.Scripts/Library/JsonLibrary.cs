@@ -37,7 +37,9 @@ internal static class JsonLibrary
         .Add("_NAME", "cjson")
         .Add("_VERSION", "2.1.0");
 
-    /// <summary>A function that pushes its setting itself, and returns the new one.</summary>
+    /// <summary>
+    /// Registers a function that reads or changes a setting. The callback pushes the setting's value as the Lua result.
+    /// </summary>
     private static LibraryTable AddSetting(this LibraryTable table, string name, Func<NativeCall, int> change) => table.Add(name, call =>
     {
         change(call);
@@ -86,7 +88,7 @@ internal static class JsonLibrary
         return setting;
     }
 
-    /// <summary>Takes a new value if one is given, and pushes what holds then.</summary>
+    /// <summary>Updates the setting if the argument is given, and pushes the value that is now in effect.</summary>
     private static void Integer(NativeCall call, int argument, ref int setting, int min, int max)
     {
         if (!call[argument].IsNil)

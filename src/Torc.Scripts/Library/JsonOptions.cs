@@ -1,9 +1,9 @@
 namespace Torc.Scripts.Library;
 
-/// <summary>What one instance of <c>cjson</c> is set to.</summary>
+/// <summary>The settings of one instance of Lua's <c>cjson</c> library.</summary>
 internal sealed class JsonOptions
 {
-    /// <summary>The words for these settings, in the order of their numbers.</summary>
+    /// <summary>The option names of <c>encode_invalid_numbers</c>, indexed by the constants below.</summary>
     public static readonly string[] InvalidNumberModes = ["off", "on", "null"];
 
     public const int Off = 0, On = 1, Null = 2;
@@ -26,7 +26,9 @@ internal sealed class JsonOptions
     /// <summary>Whether a table that is too sparse for an array becomes an object instead of an error.</summary>
     public int ConvertSparse { get; set; } = Off;
 
-    /// <summary>An array is too sparse when its last index is more than this many times its items; 0: never.</summary>
+    /// <summary>
+    /// An array is too sparse if its highest index exceeds its number of items times this ratio. 0 disables the check.
+    /// </summary>
     public int SparseRatio { get; set; } = 2;
 
     /// <summary>Up to this index an array is never too sparse.</summary>
@@ -34,7 +36,7 @@ internal sealed class JsonOptions
 
     public static JsonOptions Default { get; } = new();
 
-    /// <summary>Takes over all settings.</summary>
+    /// <summary>Copies all settings from another instance.</summary>
     public void Set(JsonOptions other)
     {
         EncodeDepthMax = other.EncodeDepthMax;

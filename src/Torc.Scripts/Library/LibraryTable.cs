@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Fills a table of library functions.</summary>
+/// <summary>Builds a Lua table of library functions.</summary>
 internal sealed class LibraryTable(LuaState state, LuaTable table)
 {
     public LibraryTable(LuaState state)
@@ -27,7 +27,9 @@ internal sealed class LibraryTable(LuaState state, LuaTable table)
 
     public LibraryTable Add(string name, string value) => Add(name, LuaString.Constant(value));
 
-    /// <summary>Takes the table and all that is in it out of the script's account, and out of its reach for changes.</summary>
+    /// <summary>
+    /// Recursively makes a table read-only, and excludes it and its contents from the script's memory limit.
+    /// </summary>
     public static void Protect(LuaTable table)
     {
         table.IsReadOnly = true;

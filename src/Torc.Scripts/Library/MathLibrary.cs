@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The functions on numbers.</summary>
+/// <summary>Lua's <c>math</c> library.</summary>
 internal static class MathLibrary
 {
     public static void Add(LibraryTable table, RedisRandom random)
@@ -13,10 +13,13 @@ internal static class MathLibrary
             .Add("exp", Of(Math.Exp)).Add("floor", Of(Math.Floor)).Add("log", Of(Math.Log)).Add("log10", Of(Math.Log10))
             .Add("rad", Of(value => value * (Math.PI / 180))).Add("sin", Of(Math.Sin)).Add("sinh", Of(Math.Sinh)).Add("sqrt", Of(Math.Sqrt))
             .Add("tan", Of(Math.Tan)).Add("tanh", Of(Math.Tanh))
-            .Add("atan2", OfTwo(Math.Atan2)).Add("fmod", OfTwo(static (left, right) => left % right)).Add("mod", OfTwo(static (left, right) => left % right)).Add("pow", OfTwo(Math.Pow))
+            .Add("atan2", OfTwo(Math.Atan2)).Add("fmod", OfTwo(static (left, right) => left % right))
+            .Add("mod", OfTwo(static (left, right) => left % right)).Add("pow", OfTwo(Math.Pow))
             .Add("ldexp", call => call.Return(Math.ScaleB(call.Number(1), call.Integer(2))))
             .Add("frexp", Split)
-            .Add("modf", call => call.Return(Math.Truncate(call.Number(1)), double.IsInfinity(call.Number(1)) ? 0 : call.Number(1) - Math.Truncate(call.Number(1))))
+            .Add("modf", call => call.Return(
+                Math.Truncate(call.Number(1)),
+                double.IsInfinity(call.Number(1)) ? 0 : call.Number(1) - Math.Truncate(call.Number(1))))
             .Add("max", call => Choose(call, static (best, next) => next > best))
             .Add("min", call => Choose(call, static (best, next) => next < best))
             .Add("random", call => Draw(call, random))
@@ -45,7 +48,9 @@ internal static class MathLibrary
         return call.Return(best);
     }
 
-    /// <summary>A fraction from a half up to one, and the power of two that it is multiplied with.</summary>
+    /// <summary>
+    /// Implements <c>math.frexp</c>: returns m and e such that the value is m * 2^e, with |m| in [0.5, 1).
+    /// </summary>
     private static int Split(NativeCall call)
     {
         double value = call.Number(1);

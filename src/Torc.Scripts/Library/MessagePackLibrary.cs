@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary><c>cmsgpack</c>: values to MessagePack and back.</summary>
+/// <summary>The <c>cmsgpack</c> library, which converts Lua values to and from MessagePack.</summary>
 internal static class MessagePackLibrary
 {
     public static void Add(LibraryTable table) => table
@@ -27,7 +27,10 @@ internal static class MessagePackLibrary
         return call.Return(call.Heap.NewString(to.Written));
     }
 
-    /// <summary>At most <paramref name="limit"/> values, 0 for all. The next offset comes first, -1 at the end, unless all are wanted from the start.</summary>
+    /// <summary>
+    /// Decodes up to <paramref name="limit"/> values, or all if it is 0. If a limit or an offset is given, the first
+    /// result is the next offset, which is -1 at the end of the input.
+    /// </summary>
     private static int Unpack(NativeCall call, int limit, int offset)
     {
         LuaString text = call.Text(1);

@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Reads values one after the other.</summary>
+/// <summary>Decodes a sequence of MessagePack values into Lua values.</summary>
 internal ref struct MessagePackReader(ReadOnlySpan<byte> text, int offset, Heap heap)
 {
     private readonly ReadOnlySpan<byte> _text = text;
@@ -34,7 +34,7 @@ internal ref struct MessagePackReader(ReadOnlySpan<byte> text, int offset, Heap 
             case 0xCB:
                 return BitConverter.UInt64BitsToDouble((ulong)ReadInteger(8));
             case >= 0xCC and <= 0xCF:
-                return ReadInteger(1 << (mark - 0xCC)); // 8 bytes have a sign here too, as in Redis
+                return ReadInteger(1 << (mark - 0xCC)); // as in Redis, uint64 is read as signed
             case >= 0xD0 and <= 0xD3:
                 int length = 1 << (mark - 0xD0), unused = 64 - length * 8;
                 return ReadInteger(length) << unused >> unused;

@@ -4,7 +4,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Writes values in their shortest form. What MessagePack cannot say, and tables too deep within tables, become nil.</summary>
+/// <summary>
+/// Encodes Lua values in their shortest MessagePack form. Unsupported values, such as functions, and tables that are
+/// nested too deeply become nil.
+/// </summary>
 internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
 {
     private const int DepthMax = 16;
@@ -79,7 +82,10 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
         return (count, isArray && last == count);
     }
 
-    /// <summary>A count within the first byte, or behind it in 1, 2 or 4 bytes. Only strings have a form of 1 byte.</summary>
+    /// <summary>
+    /// Writes the header of a string, array or map. A small count is part of the type byte. A larger count follows it
+    /// in 1, 2 or 4 bytes, where only strings have the 1-byte form.
+    /// </summary>
     private void WriteHeader(int count, int small, int smallMax, int large)
     {
         if (count < smallMax)

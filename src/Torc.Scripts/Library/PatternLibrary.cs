@@ -4,7 +4,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The functions that search strings.</summary>
+/// <summary>The pattern-matching functions of Lua's <c>string</c> library.</summary>
 internal static class PatternLibrary
 {
     private const int StepsOfMatcherInStep = 2;
@@ -20,7 +20,10 @@ internal static class PatternLibrary
 
     public static bool IsAnchored(ReadOnlySpan<byte> pattern) => pattern.Length > 0 && pattern[0] == '^';
 
-    /// <summary>(text, pattern, from): the first match from there on, as its start, the place behind it, and its captures.</summary>
+    /// <summary>
+    /// A helper for the Lua implementation of gsub. It takes (text, pattern, from), and returns the next match's start,
+    /// the position after its end, and its captures.
+    /// </summary>
     public static int Scan(NativeCall call)
     {
         ReadOnlySpan<byte> text = call.Text(1).Bytes, pattern = call.Text(2).Bytes;
@@ -33,7 +36,9 @@ internal static class PatternLibrary
         return PushCaptures(call, ref matcher, start, end, isWhole: true);
     }
 
-    /// <summary>The first match at <paramref name="start"/> or behind it; returns its end, or -1.</summary>
+    /// <summary>
+    /// Finds the first match at or after <paramref name="start"/>. Returns its end, or -1 if there is none.
+    /// </summary>
     private static int Search(NativeCall call, ref PatternMatcher matcher, ref int start, int length, bool isAnchored)
     {
         int end = -1;
@@ -91,7 +96,10 @@ internal static class PatternLibrary
         { Held = text });
     }
 
-    /// <summary>Replacements that are text need no call; others are left to the Lua half.</summary>
+    /// <summary>
+    /// Implements gsub for a string replacement. A function or table may run script code, so those cases are forwarded
+    /// to the Lua implementation in <see cref="Prelude"/>.
+    /// </summary>
     private static int Replace(NativeCall call)
     {
         LuaString text = call.Text(1), pattern = call.Text(2);

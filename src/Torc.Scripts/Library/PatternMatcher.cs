@@ -4,8 +4,8 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Library;
 
 /// <summary>
-/// Matches one pattern of Lua against one text. It backtracks, so some patterns take time that is exponential in their length:
-/// a budget ends those.
+/// Matches a Lua pattern against a string. It backtracks, so some patterns would take exponential time. A limit on the
+/// number of steps aborts those with an error.
 /// </summary>
 internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern)
 {
@@ -27,14 +27,14 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     public int CaptureCount { get; private set; }
 
-    /// <summary>Where a match that begins at <paramref name="start"/> ends, or -1.</summary>
+    /// <summary>Matches at <paramref name="start"/>. Returns the end of the match, or -1 if there is none.</summary>
     public int Match(int start, int patternStart)
     {
         CaptureCount = 0;
         return Do(start, patternStart);
     }
 
-    /// <summary>A capture; the whole match if there are none.</summary>
+    /// <summary>Returns a capture, or the entire match if the pattern has no captures.</summary>
     public LuaValue Capture(int index, int start, int end, Heap heap)
     {
         if (index >= CaptureCount)
@@ -200,7 +200,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
             return rule;
         if (rule < _pattern.Length && _pattern[rule] == '^')
             rule++;
-        do // a ] that comes first is a member
+        do // a leading ] is a literal member of the set
         {
             if (rule >= _pattern.Length)
                 throw new LuaError("malformed pattern (missing ']')");

@@ -5,8 +5,9 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Library;
 
 /// <summary>
-/// The library functions that call functions of the script. They are written in Lua, so that a script can wait for a command,
-/// pause, or run out of steps within them as anywhere else. Their chunk has no name: errors name the script's own lines.
+/// The library functions that call back into the script, such as table.sort and string.gsub. They are written in Lua,
+/// so that a callback can wait for a command, pause or reach the step limit like any other script code. Their chunk has
+/// no name, so errors are reported at the script's own lines.
 /// </summary>
 internal sealed class Prelude
 {
@@ -139,7 +140,7 @@ internal sealed class Prelude
 
     public LuaValue Load => _functions[4];
 
-    /// <summary>Runs the source with <c>type</c>, <c>pairs</c> and <c>ipairs</c> as its only globals.</summary>
+    /// <summary>Runs the source, passing it the native helpers, and stores the functions that it returns.</summary>
     public void Run(LuaState state, Calls calls, Interpreter interpreter)
     {
         LuaValue Native(NativeBody body) => new NativeFunction(state.Heap, body);
@@ -160,7 +161,7 @@ internal sealed class Prelude
         thread.Clear();
     }
 
-    /// <summary>Fails at the line of the script that called the library.</summary>
+    /// <summary>Raises an error at the script line that called the library function.</summary>
     private static int Fail(NativeCall call)
     {
         LuaState state = call.State;

@@ -31,7 +31,7 @@ internal static class RedisLibrary
             .Add("REPL_NONE", 0).Add("REPL_AOF", 1).Add("REPL_SLAVE", 2).Add("REPL_REPLICA", 2).Add("REPL_ALL", 3);
     }
 
-    /// <summary>What libraries have while they are loaded, too.</summary>
+    /// <summary>Adds logging and the version constants, which are also available during FUNCTION LOAD.</summary>
     public static void AddLog(LibraryTable table)
     {
         table.Add("log", Log).Add("REDIS_VERSION", Version).Add("REDIS_VERSION_NUM", VersionNumber);
@@ -39,12 +39,15 @@ internal static class RedisLibrary
             table.Add(LogLevels[level], level);
     }
 
-    /// <summary>An error as commands give one, to be thrown.</summary>
+    /// <summary>Creates a Lua error in the same form as a command's error reply.</summary>
     public static LuaError Error(string message, Heap heap) => new(ErrorTable(message, heap));
 
     private static LuaTable ErrorTable(string message, Heap heap) => ReplyReader.Wrap(heap, ReplyNames.Err, heap.NewString("ERR " + message));
 
-    /// <summary>Returns a result only when there is nothing to run.</summary>
+    /// <summary>
+    /// Copies the arguments into the command buffer for the host. It pushes a result only if they are invalid, in which
+    /// case there is no command to run.
+    /// </summary>
     private static int WriteCommand(NativeCall call, bool isErrorAValue)
     {
         string? problem = call.Count == 0 ? call.State.Dialect.EmptyScriptCallMessage : null;
@@ -100,7 +103,10 @@ internal static class RedisLibrary
         return 0;
     }
 
-    /// <summary>Scripts cannot choose what is replicated: the argument is checked, and that is all.</summary>
+    /// <summary>
+    /// Implements <c>redis.set_repl</c>. It only validates its argument, because scripts cannot choose which writes are
+    /// replicated.
+    /// </summary>
     private static int SetReplication(NativeCall call)
     {
         if (call.Count != 1)

@@ -1,6 +1,9 @@
 namespace Torc.Scripts.Library;
 
-/// <summary>The generator of <c>math.random</c>: the linear congruential one of <c>drand48</c>, as in Redis, so that a seed gives the same draws.</summary>
+/// <summary>
+/// The generator behind <c>math.random</c>. It is the linear congruential generator of <c>drand48</c>, so that a seed
+/// produces the same sequence as in Redis.
+/// </summary>
 internal sealed class RedisRandom
 {
     private const ulong Multiplier = 0x5DEECE66D;

@@ -3,12 +3,15 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The functions on strings that need no pattern.</summary>
+/// <summary>Lua's <c>string</c> library, except for pattern matching.</summary>
 internal static class StringLibrary
 {
     private const int BytesInStep = 64;
 
-    /// <summary>What compiled code would begin with. Redis loads none, so nothing follows here.</summary>
+    /// <summary>
+    /// The signature of Lua bytecode. <c>string.dump</c> returns only this, because scripts cannot load bytecode
+    /// anyway, as in Redis.
+    /// </summary>
     private static readonly LuaString CompiledMark = LuaString.Constant("\x1BLua");
 
     public static void Add(LibraryTable table) => table
@@ -32,7 +35,7 @@ internal static class StringLibrary
         return call.Return(start == 1 && end == text.Length ? text : call.Heap.NewString(text.Bytes[(start - 1)..end]));
     }
 
-    /// <summary>Counts from the end when negative.</summary>
+    /// <summary>Converts a negative index, which counts from the end, to a 1-based position.</summary>
     private static int Place(int index, int length) => index >= 0 ? index : Math.Max(length + index + 1, 0);
 
     private static byte[] Copy(NativeCall call)
@@ -50,7 +53,9 @@ internal static class StringLibrary
         return call.Return(Heap.Adopt(bytes));
     }
 
-    /// <summary>As the C locale has it: only these letters change.</summary>
+    /// <summary>
+    /// Flips the case of the ASCII letters in the given range. As in the C locale, other bytes are unchanged.
+    /// </summary>
     private static int SwitchCase(NativeCall call, char first, char last)
     {
         byte[] bytes = Copy(call);

@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Walks a format of <c>struct</c>: what each letter means, how wide it is, and the order and alignment in force.</summary>
+/// <summary>
+/// Parses a format string of Lua's <c>struct</c> library one option at a time, and tracks the current byte order and
+/// alignment.
+/// </summary>
 internal ref struct StructFormat(NativeCall call, ReadOnlySpan<byte> format)
 {
     public const int WordBytes = 8;
@@ -18,10 +21,10 @@ internal ref struct StructFormat(NativeCall call, ReadOnlySpan<byte> format)
 
     public char Option { get; private set; }
 
-    /// <summary>Bytes of the option; 0 when its value says so.</summary>
+    /// <summary>The size of the current option in bytes, or 0 if it has no fixed size.</summary>
     public int Size { get; private set; }
 
-    /// <summary>Whether the value has a sign.</summary>
+    /// <summary>Whether the current integer option is signed.</summary>
     public readonly bool IsSigned => char.IsAsciiLetterLower(Option);
 
     public bool Next()
@@ -49,13 +52,16 @@ internal ref struct StructFormat(NativeCall call, ReadOnlySpan<byte> format)
         return size == 0 || Option == 'c' ? 0 : (int)((size - (offset & (size - 1))) & (size - 1));
     }
 
-    /// <summary>Takes an option that changes what follows.</summary>
+    /// <summary>Applies a control option, which sets the byte order or alignment of the following options.</summary>
     public void Apply()
     {
         if (Option is '>' or '<')
             IsBigEndian = Option == '>';
         else if (Option == '!')
-            _alignment = ReadNumber(WordBytes) is var alignment && alignment > 0 && (alignment & (alignment - 1)) == 0 ? alignment : throw new LuaError($"alignment {alignment} is not a power of 2");
+            _alignment = ReadNumber(WordBytes) is var alignment
+                && alignment > 0 && (alignment & (alignment - 1)) == 0
+                ? alignment
+                : throw new LuaError($"alignment {alignment} is not a power of 2");
         else if (Option != ' ')
             throw call.ArgumentError(1, $"invalid format option '{Option}'");
     }

@@ -4,7 +4,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary><c>struct</c>: numbers and strings in the layouts of C.</summary>
+/// <summary>Lua's <c>struct</c> library, which packs and unpacks numbers and strings in C binary layouts.</summary>
 internal static class StructLibrary
 {
     public static void Add(LibraryTable table) => table.Add("pack", Pack).Add("size", MeasureSize).Add("unpack", Unpack);
@@ -47,7 +47,9 @@ internal static class StructLibrary
     private static double Number(NativeCall call, int argument) =>
         argument <= call.Count ? call.Number(argument) : throw call.ArgumentError(argument, "number expected, got nil");
 
-    /// <summary>What is behind 8 bytes is 0, whatever the sign.</summary>
+    /// <summary>
+    /// Writes an integer of the given size. Bytes beyond the low eight are 0, even for a negative number.
+    /// </summary>
     private static void WriteInteger(TextBuilder to, double value, int size, bool isBigEndian)
     {
         ulong bits = value < 0 || value < 9.2233720368547758E18 ? (ulong)LuaArithmetic.ToInt64(value) : value < 1.8446744073709552E19 ? (ulong)value : 0;
@@ -137,7 +139,9 @@ internal static class StructLibrary
     private static ReadOnlySpan<byte> Take(NativeCall call, ReadOnlySpan<byte> data, long at, long size) =>
         size >= 0 && at <= data.Length - size ? data.Slice((int)at, (int)size) : throw call.ArgumentError(2, "data string too short");
 
-    /// <summary><c>c0</c> takes the number before it as its length.</summary>
+    /// <summary>
+    /// Removes and returns the previously unpacked number, which the option <c>c0</c> uses as its length.
+    /// </summary>
     private static long TakeSize(List<LuaValue> values)
     {
         if (values.Count == 0 || !NumberText.TryConvert(values[^1], out double size))

@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>The functions on lists.</summary>
+/// <summary>Lua's <c>table</c> library.</summary>
 internal static class TableLibrary
 {
     private const int ItemsInStep = 4;
@@ -35,7 +35,7 @@ internal static class TableLibrary
             else
                 throw new LuaError($"invalid value ({value.TypeName}) at index {at} in table for 'concat'");
             if (at == last)
-                break; // the last index may be the largest there is
+                break; // also avoids an overflow if last is int.MaxValue
             to.Write(separator.Bytes);
         }
         call.Work(((long)last - first) / ItemsInStep + to.Length / 64);
@@ -89,7 +89,10 @@ internal static class TableLibrary
         return call.Return(largest);
     }
 
-    /// <summary>Plain numbers, or plain strings, have one order only; anything else is left to the Lua half.</summary>
+    /// <summary>
+    /// Sorts an array of only numbers or only strings natively, because the result cannot depend on the algorithm.
+    /// Other cases, including a custom comparator, are forwarded to the Lua implementation in <see cref="Prelude"/>.
+    /// </summary>
     private static int Sort(NativeCall call)
     {
         LuaTable table = call.Table(1);

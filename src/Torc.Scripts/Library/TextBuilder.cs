@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Builds a string. Its memory is charged before it is taken, so that no result outgrows the script's limit on its way.</summary>
+/// <summary>
+/// Builds a Lua string. Memory is charged to the script before it is allocated, so that even an unfinished result
+/// cannot exceed the script's limit.
+/// </summary>
 internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
 {
     private const int ChargedAtOnce = 1024;
@@ -27,7 +30,7 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
         _bytes.Write(text);
     }
 
-    /// <summary>Room to write to; tell <see cref="Advance"/> how much was used.</summary>
+    /// <summary>Returns space to write to. Call <see cref="Advance"/> with the number of bytes written.</summary>
     public Span<byte> GetSpan(int length)
     {
         Charge(length);
@@ -36,7 +39,7 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
 
     public void Advance(int length) => _bytes.Advance(length);
 
-    /// <summary>Appends a part of what is written.</summary>
+    /// <summary>Appends a copy of a range that was written earlier.</summary>
     public void Repeat(Range part)
     {
         Span<byte> room = GetSpan(Written[part].Length);

@@ -5,10 +5,11 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary><c>string.format</c>: the conversions of C's printf that Lua passes on, and <c>%q</c>.</summary>
+/// <summary>Implements <c>string.format</c>: the printf conversions that Lua supports, and <c>%q</c>.</summary>
 internal static class TextFormat
 {
     private const int FlagsMax = 5;
+    // As in Lua 5.1, %s without a precision copies a string of at least this length unchanged, including NUL bytes.
     private const int WholeTextMin = 100;
 
     public static int Run(NativeCall call)
@@ -61,7 +62,7 @@ internal static class TextFormat
         return conversion;
     }
 
-    /// <summary>At most two digits.</summary>
+    /// <summary>Parses a width or precision of at most two digits.</summary>
     private static int ParseDigits(ReadOnlySpan<byte> format, ref int at)
     {
         int value = 0;
@@ -76,7 +77,7 @@ internal static class TextFormat
         {
             case 'c':
                 byte letter = (byte)call.Integer(argument);
-                if (letter != 0) // C ends its text there
+                if (letter != 0) // Lua 5.1 drops a NUL, because it ends the C string
                     Pad(conversion, "", ((char)letter).ToString(), to);
                 break;
             case 'd' or 'i':

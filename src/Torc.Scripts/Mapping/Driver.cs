@@ -3,8 +3,11 @@ using Torc.Scripts.Compiling;
 namespace Torc.Scripts.Mapping;
 
 /// <summary>
-/// What calls the steps of a map-reduce script. It is written in Lua, so that it pauses and runs out of memory as any script does,
-/// and its chunk has no name, so that errors name the script's own lines. To merge a partial is to emit its pairs once more.
+/// The main loop that calls a map-reduce script's map, combine and reduce functions. It is written in Lua, so that it
+/// is subject to the same time slices and memory limit as the script. Its chunk has no name, so errors are reported at
+/// the script's own lines. A reducer merges a partial result by emitting its pairs again.
+/// Its arguments are the script and the helpers of <see cref="MapReduceMachine"/>: take returns the next input, fill
+/// continues reading a large table, put writes an output pair, and expose makes emit a global.
 /// </summary>
 internal static class Driver
 {

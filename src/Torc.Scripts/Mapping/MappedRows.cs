@@ -4,34 +4,42 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Mapping;
 
-/// <summary>What a key holds, and so what a map step gets as its value.</summary>
+/// <summary>The type of a key, which determines the value that a map function receives.</summary>
 public enum MappedKind : byte
 {
     /// <summary>One item: the string.</summary>
     String,
 
-    /// <summary>One item: the text, which becomes what <c>cjson.decode</c> makes of it.</summary>
+    /// <summary>One item: the JSON text, which is decoded as by <c>cjson.decode</c>.</summary>
     Json,
 
-    /// <summary>Fields and values in turn.</summary>
+    /// <summary>Alternating fields and values.</summary>
     Hash,
 
-    /// <summary>Members and scores in turn.</summary>
+    /// <summary>Alternating members and scores.</summary>
     SortedSet,
     List,
     Set,
 }
 
-/// <summary>Rows on their way to a map step. Each is <c>kind u8 | key blob | count u32 | item blob …</c>; a score is an item of eight bytes.</summary>
+/// <summary>
+/// Encodes the input rows of a map function. Each is <c>kind u8 | key blob | count u32 | item blob …</c>. A score is an
+/// item of eight bytes.
+/// </summary>
 public static class MappedRows
 {
     private static readonly string[] Names = ["string", "json", "hash", "zset", "list", "set"];
     private static readonly LuaString[] Texts = [.. Names.Select(static name => LuaString.Constant(name))];
 
-    /// <summary>What the map step is told, and <c>TYPE</c> takes.</summary>
+    /// <summary>
+    /// Returns the type name that the map function receives, and that the <c>TYPE</c> option accepts.
+    /// </summary>
     public static string NameOf(MappedKind kind) => Names[(int)kind];
 
-    /// <summary>So many items have to follow, as blobs or by <see cref="WriteScore"/>.</summary>
+    /// <summary>
+    /// Writes a row's header. The caller must then write <paramref name="items"/> items, as blobs or with
+    /// <see cref="WriteScore"/>.
+    /// </summary>
     public static void Begin(ByteWriter to, MappedKind kind, ReadOnlySpan<byte> key, int items)
     {
         to.WriteByte((byte)kind);
@@ -47,7 +55,7 @@ public static class MappedRows
 
     internal static LuaString TextOf(MappedKind kind) => Texts[(int)kind];
 
-    /// <summary>What follows the key.</summary>
+    /// <summary>Decodes the count and items that follow a row's key into a Lua value.</summary>
     internal static LuaValue ReadValue(ref ByteReader from, MappedKind kind, Heap heap)
     {
         int count = (int)from.ReadUInt32();

@@ -4,14 +4,15 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Mapping;
 
 /// <summary>
-/// Reads what <see cref="ValueWriter"/> wrote into a partial, a table in slices. A table is put into its parent before it is filled,
-/// so the script that holds the outermost one is charged for all.
+/// Decodes the values that <see cref="ValueWriter"/> wrote into a partial map-reduce result. A large table is read over
+/// several time slices. A table is added to its parent before it is filled, so that it is reachable and counts toward
+/// the script's memory limit.
 /// </summary>
 internal sealed class ValueReader
 {
     private readonly Stack<OpenTable> _open = [];
 
-    /// <summary>A table is not read to its end.</summary>
+    /// <summary>Whether a table has only been read in part.</summary>
     public bool IsUnderWay => _open.Count > 0;
 
     /// <summary>Reads a value. A table is empty until <see cref="GoOn"/> has filled it.</summary>
@@ -36,7 +37,9 @@ internal sealed class ValueReader
         return table;
     }
 
-    /// <summary>Reads what is left of the tables, until the script's slice is used up.</summary>
+    /// <summary>
+    /// Continues reading the unfinished tables until they are complete or the script's time slice ends.
+    /// </summary>
     public void GoOn(ref ByteReader from, Heap heap)
     {
         while (!from.Failed && _open.TryPeek(out OpenTable? innermost))
@@ -54,7 +57,7 @@ internal sealed class ValueReader
 
     private sealed record OpenTable(LuaTable Table)
     {
-        /// <summary>Keys and items.</summary>
+        /// <summary>The number of keys and values still to be read.</summary>
         public long ValuesLeft { get; set; }
 
         public LuaValue Key { get; set; }

@@ -5,12 +5,14 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Mapping;
 
 /// <summary>
-/// Writes what a script emitted or reduced. In a partial nothing is lost but metatables:
+/// Encodes the values that a map-reduce script emits or returns, either as a partial result or as a RESP reply. A
+/// partial result preserves everything except metatables:
 /// <code>
 /// 0 false | 1 true | 2 cjson.null | 3 number f64 | 4 string blob | 5 table: pairs u32, then key and value of each
 /// </code>
-/// In a reply a number keeps its fraction, and a table that is no array is a map. The replies of EVAL lose both.
-/// A table is written in slices: a small one that shares its parts may take seconds.
+/// Unlike with EVAL, a reply keeps the fraction of a number, and has a map for a table that is not an array. A table is
+/// written over several time slices, because even a small table can expand enormously if it refers to the same
+/// subtables many times.
 /// </summary>
 internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, long bytesMax)
 {
@@ -22,10 +24,12 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
 
     private readonly Stack<IEnumerator<LuaValue>> _open = [];
 
-    /// <summary>A table is not written to its end.</summary>
+    /// <summary>Whether a table has only been written in part.</summary>
     public bool IsUnderWay => _open.Count > 0;
 
-    /// <summary>Writes a value. Of a table that is only the head: <see cref="GoOn"/> writes the rest.</summary>
+    /// <summary>
+    /// Writes a value. For a table, it writes only the header, and <see cref="GoOn"/> writes the rest.
+    /// </summary>
     public void Begin(in LuaValue value, Heap heap)
     {
         Admit(value, _open.Count);
@@ -38,7 +42,10 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
             Encode(value);
     }
 
-    /// <summary>Writes what is left of the tables, until the script's slice is used up. They must not change meanwhile.</summary>
+    /// <summary>
+    /// Continues writing the unfinished tables until they are complete or the script's time slice ends. The tables must
+    /// not change between calls.
+    /// </summary>
     public void GoOn(Heap heap)
     {
         while (_open.TryPeek(out IEnumerator<LuaValue>? innermost))
@@ -110,7 +117,10 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
             to.Double(value.Number, protocol);
     }
 
-    /// <summary>Tables may share their parts, so that little memory stands for many bytes.</summary>
+    /// <summary>
+    /// Checks the value's type and depth, and the output's size. The output needs its own limit, because shared
+    /// subtables can make it far larger than the script's memory.
+    /// </summary>
     private void Admit(in LuaValue value, int depth)
     {
         if (to.Length + (long)(value.Text?.Length ?? 0) > bytesMax)

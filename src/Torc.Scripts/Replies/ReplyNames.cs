@@ -2,7 +2,9 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Replies;
 
-/// <summary>Fields of the tables that stand for replies which Lua has no type for.</summary>
+/// <summary>
+/// The field names of the tables that represent RESP types which Lua lacks, as in <c>{ok = "OK"}</c>.
+/// </summary>
 internal static class ReplyNames
 {
     public static readonly LuaString BigNumber = LuaString.Constant("big_number");
@@ -15,6 +17,8 @@ internal static class ReplyNames
     public static readonly LuaString String = LuaString.Constant("string");
     public static readonly LuaString Verbatim = LuaString.Constant("verbatim_string");
 
-    /// <summary>Redis marks errors of commands with it: they are in its statistics already.</summary>
+    /// <summary>
+    /// Redis sets this field on a command's error, to show that the error statistics have already counted it.
+    /// </summary>
     public static readonly LuaString IsCounted = LuaString.Constant("ignore_error_stats_update");
 }

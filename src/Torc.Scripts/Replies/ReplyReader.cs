@@ -5,7 +5,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Replies;
 
-/// <summary>Turns a command's reply into the value that a script sees. Replies are the host's own, so they are whole and well formed.</summary>
+/// <summary>
+/// Converts a command's RESP reply into a Lua value. The reply comes from the server itself, so it is assumed to be
+/// complete and well formed.
+/// </summary>
 internal ref struct ReplyReader(ReadOnlySpan<byte> reply, Heap heap)
 {
     private readonly ReadOnlySpan<byte> _reply = reply;
@@ -48,7 +51,9 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply, Heap heap)
         }
     }
 
-    /// <summary>The table that stands for an error: its text with a code in front.</summary>
+    /// <summary>
+    /// Creates the table that represents an error. Its <c>err</c> field has the error code and the message.
+    /// </summary>
     public static LuaTable ErrorTable(ReadOnlySpan<byte> text, Heap heap)
     {
         LuaTable error = Message(text, heap);

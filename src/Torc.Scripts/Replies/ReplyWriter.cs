@@ -5,7 +5,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Replies;
 
-/// <summary>Turns what a script returned into its reply. Numbers lose their fraction, and the first nil ends an array, as in Redis.</summary>
+/// <summary>
+/// Converts a script's return value into a RESP reply. As in Redis, numbers are truncated to integers, and the first
+/// nil ends an array.
+/// </summary>
 internal sealed class ReplyWriter(ByteWriter to, Heap heap)
 {
     private const int DepthMax = 7995;
@@ -14,13 +17,16 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     private long _charged;
     private WrittenTables _tables;
 
-    /// <summary>The tables and slots that were walked for the last reply.</summary>
+    /// <summary>The number of tables and table slots that were traversed for the last reply.</summary>
     public long SlotsWalked { get; private set; }
 
-    /// <summary>The client's version.</summary>
+    /// <summary>The client's RESP version.</summary>
     public RespProtocol Protocol { get; set; }
 
-    /// <summary>The version that the script chose by <c>redis.setresp</c>: it decides what booleans become.</summary>
+    /// <summary>
+    /// The RESP version that the script selected with <c>redis.setresp</c>, which determines how booleans are
+    /// converted.
+    /// </summary>
     public RespProtocol ScriptProtocol { get; set; }
 
     public void Write(in LuaValue value)
@@ -107,7 +113,10 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             WriteArray(table, depth);
     }
 
-    /// <summary>A table that stands for one value. Apart from <see cref="WriteTable"/>, whose frame is on the stack once for each level.</summary>
+    /// <summary>
+    /// Writes a table that represents a single value, such as an error. It is kept out of the recursive
+    /// <see cref="WriteTable"/>, so that the stack frame of that method stays small.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool TryWriteScalar(LuaTable table)
     {
@@ -119,7 +128,9 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             to.Double(number.Number, Protocol);
         else if (table[ReplyNames.BigNumber].Object is LuaString digits)
             to.BigNumber(digits.Bytes, Protocol);
-        else if (table[ReplyNames.Verbatim].Object is LuaTable parts && parts[ReplyNames.Format].Object is LuaString format && parts[ReplyNames.String].Object is LuaString text)
+        else if (table[ReplyNames.Verbatim].Object is LuaTable parts
+            && parts[ReplyNames.Format].Object is LuaString format
+            && parts[ReplyNames.String].Object is LuaString text)
             to.VerbatimString([.. format.Bytes[..Math.Min(format.Length, 3)], .. "   "u8[Math.Min(format.Length, 3)..]], text.Bytes, Protocol);
         else
             return false;

@@ -5,17 +5,17 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Running;
 
 /// <summary>
-/// Calls, returns, errors and coroutines. Nothing here recurses: each call is a <see cref="Frame"/>, so a script can stop anywhere,
-/// also within the function that it gave to <c>table.sort</c>, and go on later.
+/// Implements Lua calls, returns, errors and coroutines. Each Lua call is an explicit <see cref="Frame"/> instead of a
+/// C# call, so a script can be suspended and resumed anywhere, even within a comparator of <c>table.sort</c>.
 /// </summary>
 internal sealed class Calls(LuaState state, Operators operators)
 {
-    /// <summary>An exception costs as much as many instructions.</summary>
+    /// <summary>The steps charged for an error, because a .NET exception costs as much as many instructions.</summary>
     private const int StepsOfError = 1000;
 
     private readonly NativeCall _native = new(state);
 
-    /// <summary>Calls the value at <paramref name="function"/> with the arguments behind it.</summary>
+    /// <summary>Calls the value at stack index <paramref name="function"/> with the arguments that follow it.</summary>
     public void Call(int function, int count, in Destination destination)
     {
         LuaThread thread = state.Thread;
@@ -43,7 +43,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         }
     }
 
-    /// <summary>Calls in place of the function that runs now.</summary>
+    /// <summary>Performs a tail call, which replaces the current function's frame.</summary>
     public void TailCall(int function, int count)
     {
         LuaThread thread = state.Thread;
@@ -52,7 +52,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         if (thread.Stack[function].Object is not LuaClosure closure)
         {
             Call(function, count, new Destination(function, -1));
-            return; // the Return behind this instruction does the rest
+            return; // the following Return instruction passes the results on
         }
         int start = frame.Base - 1 - (frame.VarargCount > 0 ? frame.VarargCount + frame.Closure!.Prototype.ParameterCount : 0);
         thread.Stack.AsSpan(function, count + 1).CopyTo(thread.Stack.AsSpan(start));
@@ -60,7 +60,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         Enter(closure, start + 1, count, destination);
     }
 
-    /// <summary>Ends the function that runs now.</summary>
+    /// <summary>Returns from the current function.</summary>
     public void Return(int first, int count)
     {
         LuaThread thread = state.Thread;
@@ -69,7 +69,9 @@ internal sealed class Calls(LuaState state, Operators operators)
         Deliver(thread.Stack.AsSpan(first, count), destination);
     }
 
-    /// <summary>Hands results to whoever waits for them. That may be the end of a pcall, of a coroutine, or of the script.</summary>
+    /// <summary>
+    /// Stores a call's results at their destination. This may complete a pcall, a coroutine or the script.
+    /// </summary>
     public void Deliver(ReadOnlySpan<LuaValue> values, in Destination destination)
     {
         LuaThread thread = state.Thread;
@@ -92,7 +94,7 @@ internal sealed class Calls(LuaState state, Operators operators)
             operators.Continue(destination);
     }
 
-    /// <summary>Takes an error to the nearest pcall; without one the script has failed.</summary>
+    /// <summary>Unwinds to the nearest pcall. If there is none, the script fails.</summary>
     public void Raise(LuaError error)
     {
         state.Steps -= StepsOfError;
@@ -142,7 +144,8 @@ internal sealed class Calls(LuaState state, Operators operators)
         int start = varargs == 0 ? first : first + count;
         thread.Ensure(start + prototype.RegisterCount + 4);
         if (varargs > 0)
-            thread.Stack.AsSpan(first, parameters).CopyTo(thread.Stack.AsSpan(start)); // the others stay below
+            // The variable arguments stay below the frame's base.
+            thread.Stack.AsSpan(first, parameters).CopyTo(thread.Stack.AsSpan(start));
         if (count < parameters)
             thread.Stack.AsSpan(start + count, parameters - count).Clear();
         ref Frame frame = ref thread.Push();
@@ -169,7 +172,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     private void CallSpecial(NativeFunction native, int function, int count, in Destination destination)
     {
         LuaThread thread = state.Thread;
-        if (!RuntimeHelpers.TryEnsureSufficientExecutionStack()) // a __tostring that is tostring
+        if (!RuntimeHelpers.TryEnsureSufficientExecutionStack()) // e.g. if __tostring is tostring itself
             throw new LuaError("C stack overflow");
         switch (native.Special)
         {
@@ -227,7 +230,10 @@ internal sealed class Calls(LuaState state, Operators operators)
         Call(function + 1, count - 1, new Destination(function + 1, -1));
     }
 
-    /// <summary>Ends the pcall on top: its results lie from <paramref name="first"/> on, behind a place for its success.</summary>
+    /// <summary>
+    /// Completes the innermost pcall. Its results start at <paramref name="first"/>, and the preceding slot receives
+    /// the success flag.
+    /// </summary>
     private void EndProtected(bool isSuccess, int first, int count)
     {
         LuaThread thread = state.Thread;
@@ -248,7 +254,8 @@ internal sealed class Calls(LuaState state, Operators operators)
             Call(at, 1, new Destination(at, 1));
             return;
         }
-        // Redis's pcall gives the message of an error reply, as it did when errors were strings.
+        // Redis's pcall returns an error reply as a string, for compatibility with versions in which errors were not
+        // tables.
         if (frame.Kind == FrameKind.Protected && error.Table?[MetaNames.Err] is { Text: not null } message)
             error = message;
         thread.Stack[at] = error;

@@ -2,7 +2,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Joins a row of values from the right, in one piece as far as they are strings and numbers.</summary>
+/// <summary>
+/// Implements Lua's <c>..</c> operator on a range of registers, from right to left. Adjacent strings and numbers are
+/// joined in one allocation, and other values use the <c>__concat</c> metamethod.
+/// </summary>
 internal sealed class Concatenation(LuaState state, Operators operators)
 {
     private const int BytesInStep = 64;
@@ -35,7 +38,9 @@ internal sealed class Concatenation(LuaState state, Operators operators)
         if (handler.IsNil)
             handler = operators.Metamethod(right, MetaNames.Concat);
         if (handler.IsNil)
-            throw left.Text is not null || left.IsNumber ? state.TypeError("concatenate", right, last - first) : state.TypeError("concatenate", left, last - 1 - first);
+            throw left.Text is not null || left.IsNumber
+                ? state.TypeError("concatenate", right, last - first)
+                : state.TypeError("concatenate", left, last - 1 - first);
         operators.CallHandler(handler, left, right, new Destination(last - 1, 1, Delivery.Concatenation));
     }
 

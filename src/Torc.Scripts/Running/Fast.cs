@@ -4,7 +4,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Instructions on plain values. Each returns whether it could do its work; if not, it has changed nothing.</summary>
+/// <summary>
+/// The fast paths of Lua instructions, for operands that need no metamethod or conversion. Each returns true if it
+/// executed the instruction, and otherwise changes nothing.
+/// </summary>
 internal static class Fast
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -86,7 +89,10 @@ internal static class Fast
         return Jump(isLess == instruction.Flag, instruction.D, ref next);
     }
 
-    /// <summary>One round of a numeric loop over value, limit, step and the variable that the body sees.</summary>
+    /// <summary>
+    /// Advances a numeric for loop. Its four registers are the counter, the limit, the step and the visible loop
+    /// variable.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool Loop(Span<LuaValue> loop, int body, ref int next)
     {

@@ -1,22 +1,22 @@
 namespace Torc.Scripts.Running;
 
 /// <summary>Where the results of a call go.</summary>
-/// <param name="At">A place on the caller's stack.</param>
-/// <param name="Wanted">How many; -1: all, up to the top.</param>
+/// <param name="At">The index of the first result on the caller's stack.</param>
+/// <param name="Wanted">The number of results wanted, or -1 for all.</param>
 internal readonly record struct Destination(int At, int Wanted, Delivery Delivery = Delivery.Values);
 
-/// <summary>What a result means to the instruction that waits for it.</summary>
+/// <summary>How the calling instruction uses a result.</summary>
 internal enum Delivery : byte
 {
     Values,
 
-    /// <summary>The answer to a comparison, which then jumps or does not.</summary>
+    /// <summary>The result of a comparison metamethod, which decides whether the instruction jumps.</summary>
     Condition,
 
-    /// <summary>The opposite of that answer.</summary>
+    /// <summary>Like Condition, but the result is negated.</summary>
     NegatedCondition,
 
-    /// <summary>A part of a concatenation, which then goes on.</summary>
+    /// <summary>The result of a <c>__concat</c> metamethod, after which the concatenation continues.</summary>
     Concatenation,
 }
 
@@ -24,23 +24,23 @@ internal enum FrameKind : byte
 {
     Lua,
 
-    /// <summary>A <c>pcall</c>: errors end here.</summary>
+    /// <summary>A <c>pcall</c>, which catches errors.</summary>
     Protected,
 
-    /// <summary>An <c>xpcall</c>, whose handler lies at the frame's base.</summary>
+    /// <summary>An <c>xpcall</c>, whose error handler is stored at the frame's base.</summary>
     Handled,
 
     /// <summary>An <c>xpcall</c> while its handler runs.</summary>
     Handling,
 }
 
-/// <summary>A call that is under way.</summary>
+/// <summary>A frame on the Lua call stack.</summary>
 internal struct Frame
 {
     public LuaClosure? Closure;
     public Destination Destination;
     public int Base;
     public int Next; // the next instruction
-    public int VarargCount; // they lie below the base
+    public int VarargCount; // the variable arguments are stored just below Base
     public FrameKind Kind;
 }

@@ -4,8 +4,9 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Running;
 
 /// <summary>
-/// Runs code until a signal. Each instruction first takes a fast path, which neither calls nor fails; what that cannot do
-/// goes through <see cref="SlowPath"/>, after which the registers are looked up anew.
+/// Executes Lua bytecode until a <see cref="Signal"/> stops it. Each instruction first tries a fast path, which never
+/// calls a function or raises an error. Otherwise it goes through <see cref="SlowPath"/>, after which the registers are
+/// reloaded, because the frame or the stack may have changed.
 /// </summary>
 internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
 {
@@ -24,7 +25,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
         }
     }
 
-    /// <summary>Errors while an error is handled take its place.</summary>
+    /// <summary>Raises an error. An error that occurs while it is being handled replaces it.</summary>
     public void Raise(LuaError error)
     {
         for (LuaError? next = error; next is not null;)
@@ -57,7 +58,9 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
         }
     }
 
-    /// <summary>Runs up to an instruction that needs more than its registers; false when the steps are used up.</summary>
+    /// <summary>
+    /// Runs instructions until one needs the slow path. Returns false if the time slice ran out of steps first.
+    /// </summary>
     private bool RunFast(ref Frame frame, Prototype prototype, Span<LuaValue> r)
     {
         ReadOnlySpan<Instruction> code = prototype.Code;
@@ -92,7 +95,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
             };
         }
         frame.Next = next;
-        state.Steps = isDone ? steps + 1 : steps; // the step that ended the slice was not taken
+        state.Steps = isDone ? steps + 1 : steps; // undo the last decrement if it ran no instruction
         return !isDone;
     }
 }

@@ -2,7 +2,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Adds up what a script can reach. The library counts for nothing: scripts cannot change it.</summary>
+/// <summary>
+/// Measures the memory that is reachable from a script, like the mark phase of a garbage collector. The built-in
+/// library is excluded, because scripts cannot change it.
+/// </summary>
 internal sealed class LiveBytes
 {
     private const int ValuesInStep = 8;

@@ -1,6 +1,8 @@
 namespace Torc.Scripts.Running;
 
-/// <summary>What one machine has of a library: the functions themselves, or why it could not be loaded.</summary>
+/// <summary>
+/// The result of loading a function library in one interpreter: its registered functions, or an error.
+/// </summary>
 internal sealed class LoadedLibrary
 {
     public Dictionary<string, (ScriptFunction Description, LuaFunction Callback)> Functions { get; } = new(StringComparer.OrdinalIgnoreCase);

@@ -8,7 +8,7 @@ internal abstract class LuaFunction : LuaObject
     public override string TypeName => "function";
 }
 
-/// <summary>A function written in Lua, with the variables it shares with the functions around it.</summary>
+/// <summary>A function written in Lua, together with its upvalues.</summary>
 internal sealed class LuaClosure : LuaFunction
 {
     public LuaClosure(Heap heap, Prototype prototype)
@@ -24,19 +24,23 @@ internal sealed class LuaClosure : LuaFunction
     public Cell[] Cells { get; }
 }
 
-/// <summary>A local variable that outlives its block, since a function uses it.</summary>
+/// <summary>
+/// The heap box of a local variable that a closure has captured, and that may therefore outlive its block.
+/// </summary>
 internal sealed class Cell(LuaValue value)
 {
     public const int Bytes = 40;
 
     public LuaValue Value = value;
 
+    /// <summary>The memory accounting pass that last counted this cell.</summary>
     public int Census { get; set; }
 }
 
 /// <summary>
-/// Reads its arguments from the call, pushes results, and returns their number; or <see cref="NativeFunction.Forward"/>, to let
-/// the function's Lua half do the work with the same arguments.
+/// The body of a native function. It reads its arguments from the call, pushes its results, and returns their number.
+/// It may instead return <see cref="NativeFunction.Forward"/> to pass the same arguments to the function's Lua
+/// implementation.
 /// </summary>
 internal delegate int NativeBody(NativeCall call);
 
@@ -54,14 +58,21 @@ internal sealed class NativeFunction : LuaFunction
 
     public NativeBody Body { get; }
 
-    /// <summary>What the machine does itself.</summary>
+    /// <summary>The control operation that the interpreter performs for this function, if any.</summary>
     public Special Special { get; }
 
-    /// <summary>A value that the function keeps alive: its coroutine, or its half that is written in Lua.</summary>
+    /// <summary>
+    /// A value that is bound to the function and kept alive by it, such as a wrapped coroutine or the Lua
+    /// implementation to forward to.
+    /// </summary>
     public LuaValue Held { get; init; }
 }
 
-/// <summary>Functions that change who runs.</summary>
+/// <summary>
+/// The built-in functions that affect control flow, and so are handled by the interpreter. Call, ProtectedCall and
+/// Permission are redis.call, redis.pcall and redis.acl_check_cmd. ToText is tostring, and WrappedResume is a function
+/// returned by coroutine.wrap.
+/// </summary>
 internal enum Special : byte
 {
     None,

@@ -15,17 +15,17 @@ internal enum Signal : byte
     /// <summary>The script asks whether its user may run a command.</summary>
     Permission,
 
-    /// <summary>The slice of steps is used up.</summary>
+    /// <summary>The script has used up the steps of its time slice.</summary>
     Pause,
 
     /// <summary>The script returned.</summary>
     End,
 
-    /// <summary>An error that nothing caught.</summary>
+    /// <summary>The script raised an uncaught error.</summary>
     Failure,
 }
 
-/// <summary>What the parts of the interpreter share while a script runs.</summary>
+/// <summary>The state that the components of the Lua interpreter share while a script runs.</summary>
 internal sealed class LuaState
 {
     public LuaState()
@@ -37,14 +37,14 @@ internal sealed class LuaState
 
     public Heap Heap { get; } = new();
 
-    /// <summary>The coroutine that runs.</summary>
+    /// <summary>The running coroutine.</summary>
     public LuaThread Thread { get; set; }
 
     public LuaThread Main { get; }
 
     public LuaTable Globals { get; set; }
 
-    /// <summary>Gives strings their methods.</summary>
+    /// <summary>The metatable of all strings, which provides methods such as <c>s:upper()</c>.</summary>
     public LuaTable? TextMetatable { get; set; }
 
     /// <inheritdoc cref="Heap.Steps"/>
@@ -66,26 +66,32 @@ internal sealed class LuaState
 
     public Dialect Dialect { get; set; } = Dialect.Redis;
 
-    /// <summary>Whether an error reply is a value to the script, or its end.</summary>
+    /// <summary>
+    /// Whether the pending command's error is returned to the script (redis.pcall) instead of raised (redis.call).
+    /// </summary>
     public bool IsErrorAValue { get; set; }
 
+    /// <summary>Where to store the reply to the pending command.</summary>
     public Destination Awaited { get; set; }
 
     /// <summary>What the script returned, or the error that ended it.</summary>
     public LuaValue Result { get; set; }
 
-    /// <summary>Where the error was raised, for example <c>@user_script:3</c>; null when nowhere in a script.</summary>
+    /// <summary>
+    /// Where the error was raised, such as <c>@user_script:3</c>, or null if it was outside script code.
+    /// </summary>
     public string? ErrorPlace { get; set; }
 
     /// <summary>The library that is being loaded.</summary>
     public LoadedLibrary? Loading { get; set; }
 
-    /// <summary>Steps of the whole run, up to its last stop.</summary>
+    /// <summary>The total number of steps of this run, as of the last time that the interpreter stopped.</summary>
     public long StepsTaken { get; set; }
 
+    /// <summary>The sequence number of the latest memory accounting pass.</summary>
     public int CensusNumber { get; set; }
 
-    /// <summary>Forgets the last script.</summary>
+    /// <summary>Clears the state of the previous script.</summary>
     public void Reset(long memoryBytesMax)
     {
         Main.Clear();
@@ -98,7 +104,10 @@ internal sealed class LuaState
         ErrorPlace = null;
     }
 
-    /// <summary><c>chunk:line: </c> of the function that many calls up; empty when that is none of the script.</summary>
+    /// <summary>
+    /// Returns the prefix <c>chunk:line: </c> for the function at a call stack level, or an empty string if that
+    /// function is built in.
+    /// </summary>
     public string Where(int level = 1)
     {
         int at = Thread.Depth - level;
@@ -114,7 +123,9 @@ internal sealed class LuaState
         return prototype.Code[Math.Max(Thread.Current.Next - 1, 0)].Op is not (Op.Call or Op.TailCall or Op.ForIn);
     }
 
-    /// <summary>The place that a failure is reported for: the script's innermost function.</summary>
+    /// <summary>
+    /// Returns the source location to report for a failure, which is in the script's innermost function.
+    /// </summary>
     public string? FindErrorPlace()
     {
         for (int at = Thread.Depth - 1; at >= 0; at--)
@@ -125,7 +136,7 @@ internal sealed class LuaState
         return null;
     }
 
-    /// <summary>The name of an operand of the instruction under way, for example <c>global 'x' </c>.</summary>
+    /// <summary>Returns the source name of an operand of the current instruction, such as <c>global 'x'</c>.</summary>
     public OperandName? NameOf(int operand)
     {
         if (Thread.Depth == 0 || Thread.Current.Closure?.Prototype is not { } prototype)

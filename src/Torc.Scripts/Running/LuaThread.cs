@@ -2,12 +2,12 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>The calls and the values of one coroutine; the script itself runs in one too.</summary>
+/// <summary>The call frames and value stack of one coroutine. The main script runs in a coroutine too.</summary>
 internal sealed class LuaThread : LuaObject
 {
     public const int FramesMax = 20_000;
 
-    /// <summary>How many pcalls and coroutines may be within each other, as in Lua 5.1.</summary>
+    /// <summary>The maximum nesting depth of pcalls and coroutines, as in Lua 5.1.</summary>
     public const int NestingMax = 200;
 
     private const int StackMax = 1_000_000;
@@ -29,10 +29,12 @@ internal sealed class LuaThread : LuaObject
 
     public int Depth { get; private set; }
 
-    /// <summary>Behind the last of an open number of values.</summary>
+    /// <summary>The stack index just past a variable number of values, such as the results of a call.</summary>
     public int Top { get; set; }
 
-    /// <summary>Whoever uses those values takes the mark away: what lies there later is no longer in use.</summary>
+    /// <summary>
+    /// Returns and clears <see cref="Top"/>, so that the consumed values no longer count as live memory.
+    /// </summary>
     public int TakeTop()
     {
         int top = Top;
@@ -44,33 +46,33 @@ internal sealed class LuaThread : LuaObject
 
     public override string TypeName => "thread";
 
-    /// <summary>The pcalls and coroutines that this is within.</summary>
+    /// <summary>The current nesting depth of pcalls and coroutines.</summary>
     public int Nesting { get; set; }
 
     public bool IsStarted { get; set; }
 
-    /// <summary>Who waits for this coroutine, and where for.</summary>
+    /// <summary>The coroutine that resumed this one, and waits for it to yield or finish.</summary>
     public LuaThread? Resumer { get; set; }
 
     public Destination ResumerDestination { get; set; }
 
-    /// <summary>Whether errors go on to the resumer, as with <c>coroutine.wrap</c>.</summary>
+    /// <summary>Whether errors propagate to the resumer, as with <c>coroutine.wrap</c>.</summary>
     public bool IsWrapped { get; set; }
 
-    /// <summary>Where the values go that it is resumed with.</summary>
+    /// <summary>Where to store the values that the next resume passes in.</summary>
     public Destination Awaited { get; set; }
 
     public long Bytes => 160 + (Stack?.Length ?? 64) * 16L + (Frames?.Length ?? 8) * 48L;
 
-    /// <summary>What may hold values that are in use.</summary>
+    /// <summary>The part of the stack that may contain live values.</summary>
     public ReadOnlySpan<LuaValue> Live => Stack.AsSpan(0, Depth == 0 ? Math.Min(_used, Stack.Length) : Math.Min(Stack.Length, Math.Max(Top, End)));
 
-    /// <summary>The place behind the registers of the current function: free for arguments.</summary>
+    /// <summary>The first free stack index after the current function's registers.</summary>
     public int End => Depth == 0 ? 0 : Current.Closure is { } closure ? Current.Base + closure.Prototype.RegisterCount : Current.Base + 2;
 
     public ref Frame Current => ref Frames[Depth - 1];
 
-    /// <summary>A frame whose fields the caller sets, all of them.</summary>
+    /// <summary>Pushes an uninitialized frame. The caller must set all its fields.</summary>
     public ref Frame Push()
     {
         if (Depth == FramesMax)
@@ -85,7 +87,7 @@ internal sealed class LuaThread : LuaObject
         return ref Frames[Depth++];
     }
 
-    /// <summary>A frame where errors end.</summary>
+    /// <summary>Pushes the frame of a pcall or xpcall, which catches errors.</summary>
     public ref Frame PushBoundary()
     {
         if (Nesting == NestingMax)
@@ -109,7 +111,7 @@ internal sealed class LuaThread : LuaObject
             Pop();
     }
 
-    /// <summary>Makes room for values below <paramref name="end"/>.</summary>
+    /// <summary>Grows the stack to at least <paramref name="end"/> slots.</summary>
     public void Ensure(int end)
     {
         _used = Math.Max(_used, end);
@@ -124,7 +126,7 @@ internal sealed class LuaThread : LuaObject
         Stack = larger;
     }
 
-    /// <summary>Forgets everything; keeps the memory unless it is much.</summary>
+    /// <summary>Resets the coroutine, and keeps its arrays for reuse unless they are large.</summary>
     public void Clear()
     {
         PopTo(0);

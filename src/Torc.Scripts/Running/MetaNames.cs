@@ -2,7 +2,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Keys that the machine itself looks up.</summary>
+/// <summary>The metamethod names and other table keys that the interpreter looks up.</summary>
 internal static class MetaNames
 {
     public static readonly LuaString Call = LuaString.Constant("__call");
@@ -18,7 +18,7 @@ internal static class MetaNames
     public static readonly LuaString ToText = LuaString.Constant("__tostring");
     public static readonly LuaString Length = LuaString.Constant("__len");
 
-    /// <summary>In the order of the operators' instructions.</summary>
+    /// <summary>The arithmetic metamethods, in opcode order.</summary>
     public static readonly LuaString[] Arithmetic =
     [
         LuaString.Constant("__add"), LuaString.Constant("__sub"), LuaString.Constant("__mul"),

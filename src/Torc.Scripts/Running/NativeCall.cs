@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>What a library function sees of its call: arguments, which count from 1, and room for results. One for each state.</summary>
+/// <summary>
+/// Gives a native library function access to its arguments, which are numbered from 1, and collects its results. Each
+/// interpreter reuses one instance.
+/// </summary>
 internal sealed class NativeCall(LuaState state)
 {
     private static readonly LuaString NilText = LuaString.Constant("nil");
@@ -24,7 +27,7 @@ internal sealed class NativeCall(LuaState state)
     /// <summary>The number of arguments.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Where the results lie after <see cref="Run"/>.</summary>
+    /// <summary>The stack index of the first result after <see cref="Run"/>.</summary>
     public int ResultsAt => _first + Count;
 
     public LuaValue this[int argument] => argument <= Count ? state.Thread.Stack[_first + argument - 1] : default;
@@ -43,7 +46,7 @@ internal sealed class NativeCall(LuaState state)
     /// <summary>Appends a result.</summary>
     public void Push(in LuaValue value)
     {
-        LuaValue pushed = value; // the stack may move
+        LuaValue pushed = value; // copy it, because the stack may be reallocated
         int at = ResultsAt + _results++;
         state.Thread.Ensure(at + 1);
         state.Thread.Stack[at] = pushed;
@@ -64,26 +67,26 @@ internal sealed class NativeCall(LuaState state)
         return _results;
     }
 
-    /// <summary>Refuses more values than Lua 5.1 has room for.</summary>
+    /// <summary>Throws if the arguments and results would exceed Lua 5.1's stack limit for a C function.</summary>
     public void CheckRoom(int results, string message)
     {
         if (results + Count > ValuesMax)
             throw new LuaError($"stack overflow ({message})");
     }
 
-    /// <summary>Takes steps for work that is long.</summary>
+    /// <summary>Charges the script extra steps for expensive work.</summary>
     public void Work(long steps) => state.Heap.Work(steps);
 
     public LuaTable Table(int argument) => this[argument].Table ?? throw TypeError(argument, "table");
 
-    /// <summary>A table that the function may write to.</summary>
+    /// <summary>Returns a table argument, and throws if the table is read-only.</summary>
     public LuaTable WritableTable(int argument)
     {
         LuaTable table = Table(argument);
         return table.IsReadOnly ? throw new LuaError("Attempt to modify a readonly table", ErrorPosition.None) : table;
     }
 
-    /// <summary>A string, or a number as one.</summary>
+    /// <summary>Returns a string argument. A number is converted to a string.</summary>
     public LuaString Text(int argument) => TextOrNull(argument) ?? throw TypeError(argument, "string");
 
     public LuaString? TextOrNull(int argument)
@@ -92,7 +95,7 @@ internal sealed class NativeCall(LuaState state)
         if (value.Object is not LuaString text)
             return value.IsNumber ? NumberText.ToText(value.Number, Heap) : null;
         if (text.Length >= BytesInStep)
-            Work(text.Length / BytesInStep); // it is going to be read
+            Work(text.Length / BytesInStep); // charge for reading the string
         return text;
     }
 
@@ -116,7 +119,7 @@ internal sealed class NativeCall(LuaState state)
 
     public LuaString ToText(in LuaValue value) => Describe(value, Heap);
 
-    /// <summary>What <c>tostring</c> shows of a value without a metamethod.</summary>
+    /// <summary>Returns the result of <c>tostring</c> for a value without a <c>__tostring</c> metamethod.</summary>
     public static LuaString Describe(in LuaValue value, Heap heap) => value.Object switch
     {
         LuaString text => text,

@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>What operators do with values that are not plainly numbers, strings or tables: conversions, metamethods, errors.</summary>
+/// <summary>The full semantics of Lua's operators, including type conversions, metamethods and errors.</summary>
 internal sealed class Operators
 {
     private const int IndexChainMax = 100;
@@ -21,7 +21,7 @@ internal sealed class Operators
 
     public Calls Calls { get; }
 
-    /// <summary>Calls the function that a run consists of.</summary>
+    /// <summary>Calls the top-level function of a script run.</summary>
     public void Begin(LuaFunction function, ReadOnlySpan<LuaValue> arguments)
     {
         LuaThread thread = _state.Thread;
@@ -141,7 +141,9 @@ internal sealed class Operators
     {
         if (instruction.Op == Op.Equal)
         {
-            LuaValue handler = left.Object is LuaTable one && right.Object is LuaTable other ? SharedHandler(one.Metatable, other.Metatable, MetaNames.Equal) : default;
+            LuaValue handler = left.Object is LuaTable one && right.Object is LuaTable other
+                ? SharedHandler(one.Metatable, other.Metatable, MetaNames.Equal)
+                : default;
             if (handler.IsNil || ReferenceEquals(left.Object, right.Object))
                 Decide(instruction, LuaValue.RawEquals(left, right));
             else
@@ -162,7 +164,7 @@ internal sealed class Operators
         _concatenation.Run(start + instruction.B, start + instruction.C, start + instruction.A);
     }
 
-    /// <summary>A metamethod has answered: the instruction that asked goes on.</summary>
+    /// <summary>Completes the current instruction after its metamethod has returned.</summary>
     public void Continue(in Destination destination)
     {
         ref Frame frame = ref _state.Thread.Current;
@@ -216,7 +218,10 @@ internal sealed class Operators
 
     private Destination Condition(Delivery delivery) => new(_state.Thread.End, 1, delivery);
 
-    /// <summary>The handler that both sides have; others do not count.</summary>
+    /// <summary>
+    /// Returns the metamethod if both operands have the same one, as Lua 5.1 requires for comparisons, and otherwise
+    /// nil.
+    /// </summary>
     private static LuaValue SharedHandler(LuaTable? left, LuaTable? right, LuaString name)
     {
         if (left is null || right is null || left[name] is not { IsNil: false } handler)
@@ -228,7 +233,8 @@ internal sealed class Operators
     {
         LuaThread thread = _state.Thread;
         int at = thread.End;
-        (LuaValue function, LuaValue one, LuaValue other) = (handler, first, second); // the stack may move
+        // Copy the values, because the stack may be reallocated.
+        (LuaValue function, LuaValue one, LuaValue other) = (handler, first, second);
         thread.Ensure(at + 5);
         thread.Stack[at] = function;
         thread.Stack[at + 1] = one;

@@ -3,10 +3,13 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Instructions that call, allocate, or may fail.</summary>
+/// <summary>Executes the Lua instructions that call functions, allocate memory or may raise errors.</summary>
 internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
 {
-    /// <summary>The library's <c>next</c>, and what <c>ipairs</c> steps with: loops over tables go without a call.</summary>
+    /// <summary>
+    /// A built-in iterator: Next for <c>pairs</c>, and NextItem for <c>ipairs</c>. A for loop recognizes it, and
+    /// iterates without a call.
+    /// </summary>
     public NativeFunction? Next { get; set; }
 
     /// <inheritdoc cref="Next"/>
@@ -141,7 +144,7 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
                 throw new LuaError($"'for' {names[part]} must be a number");
             loop[part] = number;
         }
-        loop[0] = loop[0].Number - loop[2].Number; // the first step makes up for it
+        loop[0] = loop[0].Number - loop[2].Number; // the first ForLoop adds the step back
     }
 
     private void StepIterator(in Instruction i, Span<LuaValue> r, int a)

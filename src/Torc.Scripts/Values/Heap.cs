@@ -3,12 +3,13 @@ using System.Text;
 namespace Torc.Scripts.Values;
 
 /// <summary>
-/// Counts what a script allocates. When that passes a threshold, a census walks everything the script can still reach: garbage
-/// counts for nothing, and a script that holds more than its limit fails before the memory is taken.
+/// Accounts for a script's memory and CPU steps. When its allocations pass a threshold, an accounting pass measures the
+/// objects that are still reachable, so that garbage does not count. A script that would exceed its limit fails before
+/// the memory is allocated.
 /// </summary>
 internal sealed class Heap
 {
-    /// <summary>The <see cref="LuaObject.Census"/> of objects that belong to no script.</summary>
+    /// <summary>The <see cref="LuaObject.Census"/> of shared objects, which count toward no script's memory.</summary>
     public const int Uncounted = -1;
 
     private const long CensusBytesMin = 1 << 20;
@@ -18,16 +19,21 @@ internal sealed class Heap
     private long _nextCensus = CensusBytesMin;
     private uint _identities;
 
-    /// <summary>Walks what is alive, and returns its bytes.</summary>
+    /// <summary>Traverses the reachable objects, and returns their total size.</summary>
     public Func<long>? CountLive { get; set; }
 
-    /// <summary>Bytes that are alive, and those allocated since they were last counted.</summary>
+    /// <summary>The live bytes at the last accounting pass, plus the bytes allocated since.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary><see cref="Bytes"/> when the library function under way began: what it has built since cannot be reached yet.</summary>
+    /// <summary>
+    /// The value of <see cref="Bytes"/> when the current library function began. Objects that it has built since are
+    /// not reachable yet, but must still be counted.
+    /// </summary>
     public long BytesAtCall { get; set; }
 
-    /// <summary>Steps that the script may still take in its slice. Whatever takes long for its size takes more of them.</summary>
+    /// <summary>
+    /// The steps left in the script's time slice. An instruction costs one step, and expensive operations cost more.
+    /// </summary>
     public int Steps { get; set; }
 
     public uint NextIdentity() => ++_identities;
@@ -39,10 +45,12 @@ internal sealed class Heap
         _nextCensus = Math.Min(CensusBytesMin, limit);
     }
 
-    /// <summary>Takes steps for work that is long. Steps beyond the slice count towards the run's limit.</summary>
+    /// <summary>
+    /// Charges steps for expensive work. Steps beyond the current slice still count toward the run's limit.
+    /// </summary>
     public void Work(long steps) => Steps = (int)Math.Max(Steps - steps, int.MinValue / 2);
 
-    /// <summary>Call before allocating.</summary>
+    /// <summary>Accounts for memory that is about to be allocated, and throws if it would exceed the limit.</summary>
     public void Charge(long bytes)
     {
         if (bytes >= BytesInStep)
@@ -64,7 +72,10 @@ internal sealed class Heap
         return new LuaString(Encoding.Latin1.GetBytes(text));
     }
 
-    /// <summary>A string over an array that nobody else keeps, and that is paid for.</summary>
+    /// <summary>
+    /// Wraps an array in a string without copying it. The caller must have charged for the array, and must not modify
+    /// it.
+    /// </summary>
     public static LuaString Adopt(byte[] bytes) => new(bytes);
 
     private void TakeCensus(long wanted)
@@ -76,7 +87,7 @@ internal sealed class Heap
         _nextCensus = Math.Min(Math.Max(Bytes * 2, CensusBytesMin), _limit);
         if (Bytes <= _limit)
             return;
-        Bytes = BytesAtCall = reachable; // the allocation does not happen, and what led to it is dropped
+        Bytes = BytesAtCall = reachable; // the failed call's objects become garbage
         throw new LuaError(LuaError.OutOfMemoryText);
     }
 }

@@ -3,14 +3,16 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Scripts.Values;
 
-/// <summary>Counts a table's keys that could lie in its array part, by powers of two.</summary>
+/// <summary>
+/// A histogram of a Lua table's integer keys in power-of-two buckets, which is used to size the table's array part.
+/// </summary>
 internal struct IntegerKeys
 {
     private const int BitsMax = 26;
 
     private Slices _slices;
 
-    /// <summary>Keys that are positive integers of a size that an array could have.</summary>
+    /// <summary>The number of keys that are positive integers small enough for the array part.</summary>
     public int Count { get; private set; }
 
     public void Add(in LuaValue key)
@@ -25,7 +27,10 @@ internal struct IntegerKeys
         Count++;
     }
 
-    /// <summary>The largest power of two of which more than half would be used, and how many keys it would hold.</summary>
+    /// <summary>
+    /// Returns the largest power-of-two array size that would be more than half full, and the number of keys in such an
+    /// array.
+    /// </summary>
     public readonly (int Size, int Held) BestArray()
     {
         int size = 0, held = 0, sum = 0;

@@ -1,6 +1,6 @@
 namespace Torc.Scripts.Values;
 
-/// <summary>Arithmetic as C has it.</summary>
+/// <summary>Arithmetic and integer conversions with the same results as Lua's C implementation.</summary>
 internal static class LuaArithmetic
 {
     public const int Add = 0, Subtract = 1, Multiply = 2, Divide = 3, Modulo = 4, Power = 5;
@@ -15,10 +15,12 @@ internal static class LuaArithmetic
         _ => Math.Pow(left, right),
     };
 
-    /// <summary>The remainder has the sign of the divisor.</summary>
+    /// <summary>Lua's modulo, whose result has the sign of the divisor.</summary>
     public static double Mod(double left, double right) => left - Math.Floor(left / right) * right;
 
-    /// <summary>A cast as x86-64 does it: what does not fit becomes the least integer.</summary>
+    /// <summary>
+    /// Truncates like a C cast on x86-64, where NaN and out-of-range values become the minimum integer.
+    /// </summary>
     public static long ToInt64(double value) => value is >= -9.2233720368547758E18 and < 9.2233720368547758E18 ? (long)value : long.MinValue;
 
     /// <inheritdoc cref="ToInt64"/>

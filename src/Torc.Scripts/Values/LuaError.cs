@@ -1,6 +1,6 @@
 namespace Torc.Scripts.Values;
 
-/// <summary>An error of a script, on its way to the nearest <c>pcall</c>. Any value can be thrown.</summary>
+/// <summary>A Lua error, which propagates to the nearest <c>pcall</c>. Any Lua value can be thrown.</summary>
 internal sealed class LuaError : Exception
 {
     public LuaError(LuaValue value) => Value = value;
@@ -12,7 +12,7 @@ internal sealed class LuaError : Exception
         Position = position;
     }
 
-    /// <summary>The one message that needs no memory.</summary>
+    /// <summary>The out-of-memory message. It is preallocated, so raising it needs no script memory.</summary>
     public static LuaString OutOfMemoryText { get; } = LuaString.Constant("not enough memory");
 
     public LuaValue Value { get; }
@@ -20,12 +20,14 @@ internal sealed class LuaError : Exception
     public ErrorPosition Position { get; }
 }
 
-/// <summary>Whether the line that the script is at belongs in front of an error's message.</summary>
+/// <summary>Whether an error message is prefixed with the script's current line.</summary>
 internal enum ErrorPosition : byte
 {
     None,
     Line,
 
-    /// <summary>Only if the script did it itself, not a function of the library for it.</summary>
+    /// <summary>
+    /// Adds the line only if a script instruction caused the error directly, and not through a library function.
+    /// </summary>
     LineOfScript,
 }

@@ -1,19 +1,21 @@
 namespace Torc.Scripts.Values;
 
-/// <summary>What lives on a script's heap.</summary>
+/// <summary>The base class of heap-allocated Lua values, such as strings, tables and functions.</summary>
 internal abstract class LuaObject
 {
-    /// <summary>A number that never changes: tables order their keys by it, and <c>tostring</c> shows it as an address.</summary>
+    /// <summary>
+    /// A stable number that stands in for the object's address, both as a hash for table keys and in <c>tostring</c>.
+    /// </summary>
     public uint Identity { get; protected init; }
 
-    /// <summary>What <c>type</c> says.</summary>
+    /// <summary>The name that Lua's <c>type</c> function returns.</summary>
     public abstract string TypeName { get; }
 
-    /// <summary>The census that last counted this object, or <see cref="Heap.Uncounted"/>.</summary>
+    /// <summary>The memory accounting pass that last counted this object, or <see cref="Heap.Uncounted"/>.</summary>
     public int Census { get; set; }
 }
 
-/// <summary>A value that scripts can only hold: <c>cjson.null</c>.</summary>
+/// <summary>An opaque userdata value. The only instance is <c>cjson.null</c>.</summary>
 internal sealed class LuaOpaque : LuaObject
 {
     public static readonly LuaOpaque Null = new() { Census = Heap.Uncounted };

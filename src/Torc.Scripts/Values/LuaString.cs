@@ -3,10 +3,12 @@ using Torc.Base;
 
 namespace Torc.Scripts.Values;
 
-/// <summary>Bytes that never change. Its hash is that of Lua 5.1, so that tables list their keys in the same order.</summary>
+/// <summary>
+/// An immutable Lua string. It uses the hash function of Lua 5.1, so that tables iterate in the same order as in Redis.
+/// </summary>
 internal sealed class LuaString(byte[] text) : LuaObject
 {
-    /// <summary>What a string costs besides its bytes.</summary>
+    /// <summary>The memory overhead of each string.</summary>
     public const int OverheadBytes = 72;
 
     private const int LongBytesMin = 64;
@@ -39,18 +41,23 @@ internal sealed class LuaString(byte[] text) : LuaObject
         }
     }
 
-    /// <summary>A string of the engine or of a compiled script: shared, and counted for nobody.</summary>
+    /// <summary>
+    /// Creates a constant for the interpreter or a compiled script. It may be shared, and counts toward no script's
+    /// memory.
+    /// </summary>
     public static LuaString Constant(string text) => Constant(Encoding.Latin1.GetBytes(text));
 
     /// <inheritdoc cref="Constant(string)"/>
     public static LuaString Constant(ReadOnlySpan<byte> text)
     {
         var constant = new LuaString(text.ToArray()) { Census = Heap.Uncounted };
-        _ = constant.Hash; // several threads may read it
+        _ = constant.Hash; // compute the hash now, before threads share the string
         return constant;
     }
 
-    /// <summary>A hash of all bytes, for strings that were made to have the same <see cref="Hash"/>.</summary>
+    /// <summary>
+    /// A hash of all bytes, which distinguishes strings that were crafted to collide in <see cref="Hash"/>.
+    /// </summary>
     public ulong FullHash
     {
         get
@@ -61,7 +68,10 @@ internal sealed class LuaString(byte[] text) : LuaObject
         }
     }
 
-    /// <summary>Long strings are compared once: equal ones share their bytes from then on.</summary>
+    /// <summary>
+    /// Compares the contents. Long strings that are equal share one array afterward, so that comparing them again is
+    /// fast.
+    /// </summary>
     public bool ContentEquals(LuaString other)
     {
         if (ReferenceEquals(_bytes, other._bytes))

@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 namespace Torc.Scripts.Values;
 
 /// <summary>
-/// A table with an array part and a hash part that grow, and list their keys, exactly as those of Lua 5.1: scripts encode tables
-/// as they are listed, and <c>#</c> of a table with holes depends on the parts' sizes.
+/// A Lua table, with an array part and a hash part. Both grow and iterate exactly as in Lua 5.1, because scripts can
+/// observe that: encoders such as cjson follow the iteration order, and <c>#</c> of a table with holes depends on the
+/// sizes of the parts.
 /// </summary>
 internal sealed class LuaTable : LuaObject
 {
@@ -24,13 +25,18 @@ internal sealed class LuaTable : LuaObject
             _nodes = new TableNodes(heap, hashSize);
     }
 
-    /// <summary>An empty table with the room that one has after <paramref name="count"/> items were appended.</summary>
+    /// <summary>
+    /// Creates an empty table with the capacity that appending <paramref name="count"/> items would give it.
+    /// </summary>
     public static LuaTable ForItems(Heap heap, int count) => new(heap, (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(count, 0)));
 
-    /// <summary>Scripts cannot change it: the tables of the library.</summary>
+    /// <summary>Whether scripts are forbidden to modify the table, as for the built-in libraries.</summary>
     public bool IsReadOnly { get; set; }
 
-    /// <summary>It was part of some output, and so may be shared: a hint for <see cref="WrittenTables"/>.</summary>
+    /// <summary>
+    /// Whether the table has been serialized before. <see cref="WrittenTables"/> takes this as a hint that it may have
+    /// several references.
+    /// </summary>
     public bool WasWritten { get; set; }
 
     public LuaTable? Metatable { get; set; }
@@ -39,10 +45,10 @@ internal sealed class LuaTable : LuaObject
 
     public long Bytes => 96 + _array.Length * 16L + _nodes.Bytes;
 
-    /// <summary>The values of keys from 1 up that lie in the array part.</summary>
+    /// <summary>The array part, which has the values of the keys 1 to its length.</summary>
     public ReadOnlySpan<LuaValue> ArrayPart => _array;
 
-    /// <summary>The hash part, for those who walk everything.</summary>
+    /// <summary>All nodes of the hash part, including empty ones.</summary>
     public ReadOnlySpan<TableNode> HashPart => _nodes.All;
 
     public LuaValue this[int index]
@@ -64,7 +70,10 @@ internal sealed class LuaTable : LuaObject
         return key.Object is LuaString text ? _nodes.FindText(text) : key.IsNil ? default : _nodes.Find(key);
     }
 
-    /// <summary>Sets a value that has a place, so that it takes no memory, and asks no metamethod; false when it could not.</summary>
+    /// <summary>
+    /// The fast path of an assignment. Returns false, without changing anything, if the key has no slot yet or a
+    /// metamethod may apply.
+    /// </summary>
     public bool TryPut(in LuaValue key, in LuaValue value)
     {
         ref LuaValue place = ref Place(key);
@@ -93,7 +102,9 @@ internal sealed class LuaTable : LuaObject
         }
     }
 
-    /// <summary>Some n with a value at n and none at n + 1.</summary>
+    /// <summary>
+    /// Implements <c>#</c>. Returns a border: an index n such that t[n] is not nil and t[n + 1] is nil, or 0.
+    /// </summary>
     public int Length()
     {
         if (_array.Length > 0 && _array[^1].IsNil)
@@ -111,7 +122,9 @@ internal sealed class LuaTable : LuaObject
         return BorderWithin((int)low, (int)high);
     }
 
-    /// <summary>The pair after <paramref name="key"/>, or the first one after nil; false at the end.</summary>
+    /// <summary>
+    /// Gets the pair after <paramref name="key"/>, or the first pair if the key is nil. Returns false at the end.
+    /// </summary>
     public bool Next(in LuaValue key, out LuaValue nextKey, out LuaValue value)
     {
         int at = key.IsNil ? 0 : TryArrayIndex(key, out int index) ? index + 1 : _array.Length + _nodes.IndexOf(key) + 1;
@@ -173,7 +186,9 @@ internal sealed class LuaTable : LuaObject
         return at - 1;
     }
 
-    /// <summary>Sizes both parts anew, so that the array is more than half full, and there is room for one more key.</summary>
+    /// <summary>
+    /// Resizes both parts, so that the array is more than half full and there is room for one more key.
+    /// </summary>
     private void Rehash(in LuaValue extra)
     {
         var census = new IntegerKeys();

@@ -2,14 +2,17 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Scripts.Values;
 
-/// <summary>Any value of Lua in 16 bytes: an object, or a mark and a number.</summary>
+/// <summary>
+/// A Lua value in 16 bytes: a reference and a double. For a number or a boolean, the reference is a sentinel that
+/// serves as a type tag.
+/// </summary>
 internal struct LuaValue
 {
     private static readonly Mark NumberMark = new();
     private static readonly Mark TrueMark = new();
     private static readonly Mark FalseMark = new();
 
-    /// <summary>Null is nil.</summary>
+    /// <summary>The heap object or the type tag, or null for nil.</summary>
     public readonly object? Object;
 
     private double _number;
@@ -27,7 +30,7 @@ internal struct LuaValue
 
     public static LuaValue Nil => default;
 
-    /// <summary>Means something only when <see cref="IsNumber"/>.</summary>
+    /// <summary>The numeric value, which is valid only if <see cref="IsNumber"/> is true.</summary>
     public readonly double Number => _number;
 
     public readonly bool IsNil => Object is null;
@@ -36,7 +39,7 @@ internal struct LuaValue
 
     public readonly bool IsBoolean => ReferenceEquals(Object, TrueMark) || ReferenceEquals(Object, FalseMark);
 
-    /// <summary>All but nil and false count as true.</summary>
+    /// <summary>Whether the value is truthy, as all values except nil and false are.</summary>
     public readonly bool IsTrue => Object is not null && !ReferenceEquals(Object, FalseMark);
 
     public readonly LuaString? Text => Object as LuaString;
@@ -51,7 +54,10 @@ internal struct LuaValue
 
     public static implicit operator LuaValue(LuaObject? value) => new(value);
 
-    /// <summary>Makes a place hold a number. One that holds a number already needs no word to the collector, which is most of the cost.</summary>
+    /// <summary>
+    /// Stores a number in a slot. If the slot already has a number, this skips the GC write barrier, which is most of
+    /// the cost.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void SetNumber(ref LuaValue place, double number)
     {

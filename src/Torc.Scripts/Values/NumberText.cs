@@ -3,27 +3,27 @@ using System.Text;
 
 namespace Torc.Scripts.Values;
 
-/// <summary>Numbers as text, and text as numbers, as the C library does both.</summary>
+/// <summary>Formats and parses Lua numbers as C's printf and strtod do.</summary>
 internal static class NumberText
 {
     private const int ShownDigits = 14;
 
-    /// <summary>Longer texts are no numbers: reading them would take time that nobody counts.</summary>
+    /// <summary>Longer strings are not parsed as numbers, because parsing time is not charged to the script.</summary>
     private const int TextBytesMax = 4096;
 
     private const ulong NotANumber = 0x7FF8_0000_0000_0000;
 
-    /// <summary>Integers below have no more than <see cref="ShownDigits"/> digits.</summary>
+    /// <summary>Integers below this value have at most <see cref="ShownDigits"/> digits.</summary>
     private const double ShortIntegerMax = 1e14;
 
-    /// <summary>What <c>tostring</c> and <c>..</c> make of a number.</summary>
+    /// <summary>Converts a number to a string, as <c>tostring</c> and <c>..</c> do.</summary>
     public static LuaString ToText(double value, Heap heap)
     {
         Span<byte> text = stackalloc byte[40];
         return heap.NewString(text[..Format(value, text)]);
     }
 
-    /// <summary><c>%.14g</c>; <paramref name="to"/> has room for 40 bytes.</summary>
+    /// <summary>Formats a number like <c>%.14g</c>. <paramref name="to"/> must have room for 40 bytes.</summary>
     public static int Format(double value, Span<byte> to)
     {
         if (Math.Abs(value) < ShortIntegerMax && Math.Truncate(value) == value && !(value == 0 && double.IsNegative(value)))
@@ -34,14 +34,16 @@ internal static class NumberText
         return Encoding.ASCII.GetBytes(General(value, ShownDigits, keepsZeros: false), to);
     }
 
-    /// <summary>The number that a value is, or reads as.</summary>
+    /// <summary>Converts a number or a numeric string to a number.</summary>
     public static bool TryConvert(in LuaValue value, out double number)
     {
         number = value.Number;
         return value.IsNumber || (value.Object is LuaString text && TryParse(text.Bytes, out number));
     }
 
-    /// <summary>Reads a number with blanks around it: decimal, hexadecimal, <c>inf</c> or <c>nan</c>.</summary>
+    /// <summary>
+    /// Parses a decimal or hexadecimal number, <c>inf</c> or <c>nan</c>, ignoring surrounding white space.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
         text = text.Trim(" \t\n\v\f\r"u8);
@@ -59,13 +61,18 @@ internal static class NumberText
         if (char.IsAsciiLetter((char)digits[0]))
         {
             bool isInfinite = Ascii.EqualsIgnoreCase(digits, "inf"u8) || Ascii.EqualsIgnoreCase(digits, "infinity"u8);
-            value = !isInfinite ? BitConverter.UInt64BitsToDouble(isNegative ? NotANumber | 1UL << 63 : NotANumber) : isNegative ? double.NegativeInfinity : double.PositiveInfinity;
+            value = !isInfinite ? BitConverter.UInt64BitsToDouble(isNegative ? NotANumber | 1UL << 63 : NotANumber)
+                : isNegative ? double.NegativeInfinity : double.PositiveInfinity;
             return isInfinite || Ascii.EqualsIgnoreCase(digits, "nan"u8);
         }
-        return double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out value);
+        return double.TryParse(
+            text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
+            CultureInfo.InvariantCulture, out value);
     }
 
-    /// <summary>How many bytes at the front are a number, as C's <c>strtod</c> reads one; 0 when there is none.</summary>
+    /// <summary>
+    /// Returns the length of the prefix that C's <c>strtod</c> would parse as a number, or 0 if there is none.
+    /// </summary>
     public static int LengthOf(ReadOnlySpan<byte> text)
     {
         int sign = text.Length > 0 && text[0] is (byte)'-' or (byte)'+' ? 1 : 0;
@@ -94,14 +101,17 @@ internal static class NumberText
         return sign + length;
     }
 
-    /// <summary><c>%g</c> with this precision; <paramref name="keepsZeros"/> is its flag <c>#</c>.</summary>
+    /// <summary>
+    /// Formats a number like <c>%g</c>. <paramref name="keepsZeros"/> corresponds to the <c>#</c> flag.
+    /// </summary>
     public static string General(double value, int precision, bool keepsZeros)
     {
         if (!double.IsFinite(value))
             return Special(value);
         precision = Math.Max(precision, 1);
         string exact = value.ToString($"E{precision - 1}", CultureInfo.InvariantCulture);
-        int mark = exact.IndexOf('E', StringComparison.Ordinal), exponent = int.Parse(exact.AsSpan(mark + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+        int mark = exact.IndexOf('E', StringComparison.Ordinal),
+            exponent = int.Parse(exact.AsSpan(mark + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         if (exponent >= -4 && exponent < precision)
         {
             string plain = Fixed(value, precision - 1 - exponent);
@@ -111,11 +121,11 @@ internal static class NumberText
         return (keepsZeros ? mantissa : TrimZeros(mantissa)) + ExponentText(exponent);
     }
 
-    /// <summary><c>%f</c></summary>
+    /// <summary>Formats a number like <c>%f</c>.</summary>
     public static string Fixed(double value, int precision) =>
         double.IsFinite(value) ? value.ToString($"F{precision}", CultureInfo.InvariantCulture) : Special(value);
 
-    /// <summary><c>%e</c></summary>
+    /// <summary>Formats a number like <c>%e</c>.</summary>
     public static string Scientific(double value, int precision)
     {
         if (!double.IsFinite(value))

@@ -3,17 +3,21 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Scripts.Values;
 
-/// <summary>A pair of a table's hash part. Keys stay when their value is gone, so that a traversal can go on from them.</summary>
+/// <summary>
+/// An entry in a table's hash part. The key remains after its value is set to nil, so that an iteration can continue
+/// from it.
+/// </summary>
 internal struct TableNode
 {
     public LuaValue Key;
     public LuaValue Value;
-    public int Next; // one more than its place; 0 ends the chain
+    public int Next; // the index of the next node plus one; 0 ends the chain
 }
 
 /// <summary>
-/// The hash part of a table: chains within one array. A key lies at its main place unless a key that is at home there came first;
-/// a stranger there makes way.
+/// The hash part of a Lua table: collision chains within one array, as in Lua 5.1. A key's main position is the slot
+/// that its hash selects. If that slot is taken by a key with another main position, that key is moved to a free slot.
+/// Otherwise the new key takes the free slot.
 /// </summary>
 internal struct TableNodes
 {
@@ -22,7 +26,7 @@ internal struct TableNodes
 
     private readonly TableNode[]? _nodes;
     private readonly bool _usesFullHash;
-    private int _free; // every place from here on is taken
+    private int _free; // all slots at or above this index are in use
 
     public TableNodes(Heap heap, int size, bool usesFullHash = false)
     {
@@ -43,7 +47,10 @@ internal struct TableNodes
 
     public readonly int Size => _nodes?.Length ?? 0;
 
-    /// <summary>Whether so many strings share a place that they were made for it: the next nodes should use their full hashes.</summary>
+    /// <summary>
+    /// Whether a chain is so long that it suggests hash flooding. The table should then be rebuilt with hashes of the
+    /// strings' full contents.
+    /// </summary>
     public bool IsCrowded { get; private set; }
 
     public readonly long Bytes => Size * (long)NodeBytes;
@@ -73,7 +80,7 @@ internal struct TableNodes
         return Unsafe.IsNullRef(ref place) ? default : place;
     }
 
-    /// <summary>Where the key's value lies; a null reference when it has no node.</summary>
+    /// <summary>Returns a reference to the key's value, or a null reference if the key has no node.</summary>
     public readonly ref LuaValue Place(in LuaValue key)
     {
         int at = _nodes is null ? -1 : PlaceOf(key);
@@ -106,7 +113,7 @@ internal struct TableNodes
         return false;
     }
 
-    /// <summary>Adds a key that has no node; false when there is no room.</summary>
+    /// <summary>Adds a key that has no node. Returns false if the table must be rehashed first.</summary>
     public bool TryAdd(in LuaValue key, in LuaValue value)
     {
         if (_nodes is null)

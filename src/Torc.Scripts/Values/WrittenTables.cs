@@ -1,10 +1,15 @@
 namespace Torc.Scripts.Values;
 
 /// <summary>
-/// Remembers where in an output a table was written. Tables may share their parts, so that 60 of them stand for 2^60: a writer copies
-/// the bytes of one that comes again, instead of walking it. Nothing is remembered of a small value, or of a table met for the first time.
+/// Remembers where each Lua table was written in an output, so that a serializer can copy the bytes of a repeated table
+/// instead of traversing it again. This bounds the work for shared subtables: 60 tables that each refer twice to the
+/// next expand to 2^60. To keep the common case cheap, nothing is recorded while the output is small, or for a table's
+/// first occurrence.
 /// </summary>
-/// <param name="depthMax">The depth, from 0, at which the writer cuts tables off. What holds such a cut fits only the depth that it was written at.</param>
+/// <param name="depthMax">
+/// The 0-based depth at which the serializer truncates tables. Bytes that include a truncation can be reused only at
+/// the same depth.
+/// </param>
 internal struct WrittenTables(int depthMax)
 {
     private const int FreeSlots = 4096, SlotsAgainMax = 1 << 17;
@@ -14,10 +19,13 @@ internal struct WrittenTables(int depthMax)
     private long _slotsAgain;
     private int _deepest;
 
-    /// <summary>The work so far: tables that were walked, and their slots.</summary>
+    /// <summary>The work so far: the number of tables and table slots that were traversed.</summary>
     public long Slots { get; private set; }
 
-    /// <summary>Too much was walked again that cannot be copied: tables that hold themselves, or reach the greatest depth.</summary>
+    /// <summary>
+    /// Whether too much work has gone into repeated tables that cannot be copied, because they are cyclic or reach the
+    /// maximum depth.
+    /// </summary>
     public readonly bool IsSpent => _slotsAgain > SlotsAgainMax;
 
     public bool TryFind(LuaTable table, int depth, out Range bytes)
@@ -35,7 +43,9 @@ internal struct WrittenTables(int depthMax)
         return true;
     }
 
-    /// <summary>Call before a table is written or cut off, and give the result to <see cref="Close"/> after it.</summary>
+    /// <summary>
+    /// Call this before writing or truncating a table, and pass the result to <see cref="Close"/> afterward.
+    /// </summary>
     public (int Start, int OuterDeepest) Open(LuaTable table, int depth, int start)
     {
         int slots = 1 + table.ArrayPart.Length + table.HashPart.Length, outerDeepest = _deepest;

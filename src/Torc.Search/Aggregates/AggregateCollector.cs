@@ -6,7 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Aggregates;
 
-/// <summary>The first stretch of a pipeline on one part: turns matches into rows, stores them, and in the end encodes the store.</summary>
+/// <summary>
+/// Runs the first stage of an FT.AGGREGATE pipeline on one shard. It turns the matching documents into rows, groups or
+/// sorts them in a <see cref="RowStore"/>, and finally encodes that store as a partial result.
+/// </summary>
 internal sealed class AggregateCollector : Collector
 {
     private readonly Pipeline _pipeline;
@@ -15,7 +18,9 @@ internal sealed class AggregateCollector : Collector
     private readonly AggregatePartial _partial;
     private readonly Value[] _row;
 
-    /// <summary>The partial keeps its bytes, so it is never given back to the pool.</summary>
+    /// <summary>
+    /// The encoded store. The partial result refers to these bytes, so the buffer is never returned to the pool.
+    /// </summary>
     private readonly ByteWriter _encoded = new();
 
     private RowStore? _store;
@@ -76,7 +81,9 @@ internal sealed class AggregateCollector : Collector
         return true;
     }
 
-    /// <summary>False: its row is on disk. Nothing has changed then.</summary>
+    /// <summary>
+    /// Processes one document. Returns false, without storing anything, if the document must first be read from disk.
+    /// </summary>
     private bool TryTake(int id, Matches matches, RowStore store)
     {
         _budget.BeginRow();

@@ -1,13 +1,17 @@
 namespace Torc.Search.Aggregates;
 
-/// <summary>What an aggregate may take: on each part, and once more where the partials are merged.</summary>
-/// <param name="RowsMax">Rows that a sort or the result holds.</param>
-/// <param name="GroupsMax">Of one <c>GROUPBY</c>.</param>
+/// <summary>
+/// The resource limits of an aggregation. They apply separately to each shard, and to the merge of the shards' results.
+/// </summary>
+/// <param name="RowsMax">The maximum number of rows in a sort or in the result.</param>
+/// <param name="GroupsMax">The maximum number of groups in one <c>GROUPBY</c>.</param>
 internal sealed record AggregateLimits(long RowsMax, long GroupsMax, long MemoryBytesMax)
 {
-    /// <summary>Steps of a pipeline; also the properties of a <c>GROUPBY</c> or <c>SORTBY</c>.</summary>
+    /// <summary>
+    /// The maximum number of steps in a pipeline, and of arguments to a <c>GROUPBY</c> or <c>SORTBY</c>.
+    /// </summary>
     public const int StepsMax = 128;
 
-    /// <summary>Slots of a row.</summary>
+    /// <summary>The maximum number of columns in a row.</summary>
     public const int ColumnsMax = 1024;
 }

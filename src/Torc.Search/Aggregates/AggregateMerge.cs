@@ -5,8 +5,9 @@ using Torc.Search.Running;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// The rest of a pipeline, on the node that was asked: merges what the parts stored, then pours each store through the next
-/// stretch into the next store. Call <see cref="Step"/> until it is done or has failed.
+/// Finishes an FT.AGGREGATE pipeline on the node that received the query. It merges the shards' partial results, and
+/// then runs the remaining stages. Each stage reads rows from one <see cref="RowStore"/> (a grouping or a sort),
+/// transforms them, and adds them to the next. Call <see cref="Step"/> until it is done or has failed.
 /// </summary>
 public sealed class AggregateMerge
 {
@@ -23,7 +24,7 @@ public sealed class AggregateMerge
     private RowStore? _to;
     private long _filtered, _resultBytes;
 
-    /// <summary>The stretch that rows go through; 0 while pieces are merged.</summary>
+    /// <summary>The index of the current stage, or 0 while the partial results are being merged.</summary>
     private int _stretch;
 
     internal AggregateMerge(Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> pieces, AggregateLimits limits, ulong seed)
@@ -39,7 +40,7 @@ public sealed class AggregateMerge
     /// <summary>The reply for the client after <see cref="StepOutcome.Failed"/>.</summary>
     public string? Error => _budget.Error;
 
-    /// <summary>Null until it is done.</summary>
+    /// <summary>The result, or null until the merge is done.</summary>
     public AggregateResult? Result { get; private set; }
 
     public StepOutcome Step(int work = PartRun.StepWork)

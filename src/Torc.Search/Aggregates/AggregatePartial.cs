@@ -5,15 +5,16 @@ using Torc.Search.Running;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// What some parts stored, still as they encoded it: to merge a million groups takes long, so that is left to the steps of
-/// <see cref="Finish"/>. Its bytes are <c>seed u64</c>, then a blob for each part.
+/// The partial aggregation results of one or more shards, still in encoded form. Merging a million groups is slow, so
+/// it is left to the incremental merge that <see cref="Finish"/> creates. The encoding is <c>seed u64</c>, followed by
+/// a blob for each shard.
 /// </summary>
 public sealed class AggregatePartial : Partial
 {
     private readonly AggregateQuery _question;
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
 
-    /// <summary>For samples that are drawn after the merge.</summary>
+    /// <summary>The seed for RANDOM_SAMPLE in the stages after the merge.</summary>
     private ulong _seed;
 
     internal AggregatePartial(AggregateQuery question) => _question = question;
@@ -34,7 +35,7 @@ public sealed class AggregatePartial : Partial
         _seed += more._seed;
     }
 
-    /// <summary>All at once, without a cursor. It may be an error.</summary>
+    /// <summary>Finishes the aggregation in one step, without a cursor, and writes the result or an error.</summary>
     public override void WriteReply(ByteWriter to, RespProtocol protocol)
     {
         AggregateMerge merge = Finish();

@@ -9,8 +9,9 @@ using Torc.Search.Running;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// FT.AGGREGATE. Each part runs the pipeline up to its first <c>GROUPBY</c>, <c>SORTBY</c> or <c>LIMIT</c>, and that step too, as far as
-/// a part can. <see cref="AggregatePartial.Finish"/> runs the rest.
+/// An FT.AGGREGATE query. Each shard runs the pipeline on its own documents, up to and including the first
+/// <c>GROUPBY</c>, <c>SORTBY</c> or <c>LIMIT</c>. <see cref="AggregatePartial.Finish"/> merges the shards' results and
+/// runs the rest.
 /// </summary>
 public sealed class AggregateQuery : IndexQuery
 {
@@ -22,7 +23,7 @@ public sealed class AggregateQuery : IndexQuery
         (CursorCount, CursorIdleMs, Dialect) = (clauses.CursorCount, clauses.CursorIdleMs, clauses.Options.Dialect);
     }
 
-    /// <summary>Rows in a piece; null without <c>WITHCURSOR</c>.</summary>
+    /// <summary>The number of rows per cursor read, or null without <c>WITHCURSOR</c>.</summary>
     public int? CursorCount { get; }
 
     public long? CursorIdleMs { get; }
@@ -33,8 +34,10 @@ public sealed class AggregateQuery : IndexQuery
 
     internal int Dialect { get; }
 
-    /// <param name="command">All of FT.AGGREGATE, or of FT.PROFILE.</param>
-    public static bool TryParse(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+    /// <param name="command">The entire FT.AGGREGATE or FT.PROFILE command.</param>
+    public static bool TryParse(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
 
     public override Partial NewPartial() => new AggregatePartial(this);

@@ -4,7 +4,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// The rows of an aggregate that are still to be sent. A cursor is a result that is kept; its id goes around each piece, and is the caller's.
+/// The rows of an aggregation that have not been sent yet. A cursor keeps this object between reads, and the caller
+/// adds the cursor ID to each reply.
 /// <code>
 /// RESP2  [total, [name, value, …], …]
 /// RESP3  {attributes: [], format: STRING, results: [{extra_attributes: {name: value, …}, values: []}, …], total_results: total, warning: []}
@@ -17,7 +18,7 @@ public sealed class AggregateResult
     private readonly byte[][] _names;
     private readonly Queue<Value[]> _rows;
 
-    /// <summary>Rows that the piece under way has announced and not yet written; negative between pieces.</summary>
+    /// <summary>The number of rows still to be written in the current reply, or -1 between replies.</summary>
     private int _owed = -1;
 
     internal AggregateResult(byte[][] names, Queue<Value[]> rows, long total, long bytes)
@@ -33,10 +34,10 @@ public sealed class AggregateResult
 
     public int Remaining => _rows.Count;
 
-    /// <summary>The memory that it took before the first piece.</summary>
+    /// <summary>The memory that the result used before any rows were sent.</summary>
     public long Bytes { get; }
 
-    /// <summary>Writes a reply of the next rows at once.</summary>
+    /// <summary>Writes a complete reply with up to <paramref name="rowsMax"/> of the remaining rows.</summary>
     public void Write(ByteWriter to, RespProtocol protocol, int rowsMax = int.MaxValue)
     {
         while (!WriteStep(to, protocol, rowsMax))
@@ -44,7 +45,10 @@ public sealed class AggregateResult
         }
     }
 
-    /// <summary>Appends a bounded part of a reply of the next rows; false when it has to be called again, with the same arguments.</summary>
+    /// <summary>
+    /// Like <see cref="Write"/>, but writes a bounded number of bytes. Returns false if it must be called again with
+    /// the same arguments.
+    /// </summary>
     public bool WriteStep(ByteWriter to, RespProtocol protocol, int rowsMax = int.MaxValue)
     {
         if (_owed < 0)
@@ -97,7 +101,10 @@ public sealed class AggregateResult
         to.ArrayHeader(0);
     }
 
-    /// <summary>The columns that have a value, then the document's other fields. Without a writer it only counts them.</summary>
+    /// <summary>
+    /// Writes the columns that have a value, and then the document's other fields, and returns their number. Without a
+    /// writer it only counts them.
+    /// </summary>
     private int WritePairs(ByteWriter? to, RespProtocol protocol, Value[] row)
     {
         int count = 0;

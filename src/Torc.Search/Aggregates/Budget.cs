@@ -1,12 +1,13 @@
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// The work and memory of one run or merge, and its first error. Whoever fails returns anything; the driver looks at
-/// <see cref="Error"/> after each row. A unit of work is about 10 ns.
+/// Tracks the work, the memory and the first error of an aggregation on one shard or in the final merge. Code that
+/// fails records the error here and returns an arbitrary value, and the main loop checks <see cref="Error"/> after each
+/// row. A unit of work is about 10 ns.
 /// </summary>
 internal sealed class Budget(AggregateLimits limits)
 {
-    /// <summary>A row is never interrupted, so it has a limit of its own.</summary>
+    /// <summary>The work limit for one row, which is needed because processing a row cannot be interrupted.</summary>
     public const long RowWorkMax = 4_000_000;
 
     private const int BytesInUnit = 8;
@@ -19,14 +20,14 @@ internal sealed class Budget(AggregateLimits limits)
 
     public long Bytes { get; private set; }
 
-    /// <summary>Whether the step may take another row.</summary>
+    /// <summary>Whether the current time slice may process another row.</summary>
     public bool Lasts => WorkDone < _stepEnd && Error is null;
 
     public void BeginStep(long work) => _stepEnd = WorkDone + work;
 
     public void BeginRow() => _rowEnd = ++WorkDone + RowWorkMax;
 
-    /// <summary>Work that is bounded otherwise.</summary>
+    /// <summary>Counts work that is already bounded, and so is exempt from the limit per row.</summary>
     public void Count(long work)
     {
         WorkDone += work;
@@ -35,7 +36,9 @@ internal sealed class Budget(AggregateLimits limits)
 
     public void CountBytes(long bytes) => Count(bytes / BytesInUnit);
 
-    /// <summary>Call before work that grows with what a row holds; false when it must not be done.</summary>
+    /// <summary>
+    /// Charges work that depends on a row's contents. Call it first, and skip the work if it returns false.
+    /// </summary>
     public bool Spend(long work)
     {
         WorkDone += work;
@@ -47,7 +50,7 @@ internal sealed class Budget(AggregateLimits limits)
 
     public bool SpendBytes(long bytes) => Spend(1 + bytes / BytesInUnit);
 
-    /// <summary>Memory that is kept; negative when it is given back.</summary>
+    /// <summary>Accounts for retained memory. Pass a negative number when memory is released.</summary>
     public void Keep(long bytes)
     {
         Bytes += bytes;

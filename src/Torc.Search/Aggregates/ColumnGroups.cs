@@ -7,8 +7,9 @@ using Torc.Search.Running;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// A <c>GROUPBY</c> that is the first step, reads only what the part keeps, and reduces only NUMERIC fields: it takes a batch
-/// a column at a time. With one TAG as its property, a document's group is found by the tag's code, without a look at the text.
+/// A fast path for <c>GROUPBY</c> that processes a batch of documents one column at a time. It applies if GROUPBY is
+/// the first step, reads only values that are stored in the index, and reduces only NUMERIC fields. When grouping by a
+/// single TAG, it finds a document's group from the tag's dictionary code, without comparing text.
 /// </summary>
 internal sealed class ColumnGroups
 {
@@ -18,20 +19,21 @@ internal sealed class ColumnGroups
     private readonly Source[] _properties;
     private readonly (ColumnReducer Reducer, Field? Field)[] _columns;
 
-    /// <summary>The number of a group plus one, by the code of its tag.</summary>
+    /// <summary>Maps a tag's code to its group number plus one, or to 0 if that is not known yet.</summary>
     private int[] _byCode = [];
 
     private int[] _ofDocuments = [];
     private double[] _numbers = [];
 
-    private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) => (_groups, _properties, _columns) = (groups, properties, columns);
+    private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) =>
+        (_groups, _properties, _columns) = (groups, properties, columns);
 
-    /// <summary>The work for one document, in quarters of a unit.</summary>
+    /// <summary>The cost of one document, in quarters of a <see cref="Budget"/> work unit.</summary>
     public int QuarterWork => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
 
     private bool IsByCode => _properties is [{ Field.Type: FieldType.Tag }];
 
-    /// <summary>Null when the pipeline needs rows.</summary>
+    /// <summary>Creates the fast path, or returns null if the pipeline must be run row by row.</summary>
     public static ColumnGroups? Of(Pipeline pipeline, RowStore store)
     {
         if (store is not Groups groups || pipeline.Stretches[0].Steps.Length > 0 || Array.Exists(pipeline.Early, source => source.NeedsRow))

@@ -5,8 +5,9 @@ using Torc.Search.Definitions;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// The <c>FILTER</c> of an index: which documents belong to it. A comparison with a field that is missing is false, and a
-/// document for which the expression fails is left out. It never changes, so threads may share it.
+/// The <c>FILTER</c> expression of an index, which decides which documents are indexed. A comparison with a missing
+/// field is false, and a document for which the expression fails is excluded. The filter is immutable, so threads may
+/// share it.
 /// </summary>
 public sealed class DocumentFilter
 {
@@ -20,10 +21,13 @@ public sealed class DocumentFilter
         Names = names;
     }
 
-    /// <summary>The fields that it reads, without <c>@</c>; <c>__key</c> stands for the key.</summary>
+    /// <summary>The fields that the expression reads, without <c>@</c>. <c>__key</c> stands for the key.</summary>
     public IReadOnlyList<string> Names { get; }
 
-    /// <summary><paramref name="error"/> is the reply for the client, its code included.</summary>
+    /// <summary>
+    /// Parses a filter. On failure, <paramref name="error"/> is the error reply for the client, including the error
+    /// code.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, [NotNullWhen(true)] out DocumentFilter? filter, [NotNullWhen(false)] out string? error)
     {
         var scope = new Scope();
@@ -31,7 +35,9 @@ public sealed class DocumentFilter
         return SearchException.Try(() => new DocumentFilter(ExpressionParser.Parse(bytes, scope, out _), scope.Names), out filter, out error);
     }
 
-    /// <summary><paramref name="values"/> has one for each of <see cref="Names"/>.</summary>
+    /// <summary>
+    /// Evaluates the filter. <paramref name="values"/> has one value for each of <see cref="Names"/>.
+    /// </summary>
     public bool Accepts(ReadOnlySpan<Value> values)
     {
         var budget = new Budget(Limits);

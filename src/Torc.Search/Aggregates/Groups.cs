@@ -4,8 +4,10 @@ using Torc.Search.Aggregates.Reducers;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// <c>GROUPBY</c>. A row whose property is a list counts in the group of each item. Groups are numbered as they come, and each
-/// reducer keeps its states in that order. What can be long in one group has a record for each item:
+/// Implements <c>GROUPBY</c>. A row whose grouping property is a list belongs to the group of each item. Groups are
+/// numbered in order of appearance, and each reducer indexes its states by that number. A shard's partial result
+/// consists of the records below. TOLIST and COUNT_DISTINCT can have very many items in a group, so each item gets its
+/// own record:
 /// <code>
 /// group:  0 u8, the values of its properties, the state of each reducer
 /// item:   1 u8, reducer u16, group u32 (as numbered in this partial), value
@@ -22,12 +24,17 @@ internal sealed class Groups : RowStore
     private readonly ValueTable _table;
     private readonly Value[] _key;
 
-    /// <summary>This store's numbers for the groups of the partial that is being merged.</summary>
+    /// <summary>
+    /// Maps the group numbers of the partial result that is being merged to this store's group numbers.
+    /// </summary>
     private readonly List<int> _merged = [];
 
     private int _encoded, _encodedReducers, _encodedItems, _given;
 
-    /// <param name="firstOutput">The slot of the first property of a group. The others follow, and then the results of the reducers.</param>
+    /// <param name="firstOutput">
+    /// The row slot that receives a group's first property. The other properties follow, and then the reducers'
+    /// results.
+    /// </param>
     public Groups(int[] inputs, int firstOutput, Reducer[] reducers, Budget budget)
     {
         _inputs = inputs;
@@ -44,7 +51,10 @@ internal sealed class Groups : RowStore
 
     public override void Add(ReadOnlySpan<Value> row) => Spread(row, 0);
 
-    /// <summary>The number of the group of a row whose properties are no lists.</summary>
+    /// <summary>
+    /// Finds or creates the group of a row, and returns its number. None of the row's grouping properties may be a
+    /// list.
+    /// </summary>
     public int GroupOf(ReadOnlySpan<Value> row)
     {
         for (int at = 0; at < _inputs.Length; at++)

@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Search.Aggregates;
 
-/// <summary>Numbers as aggregates show them: whole ones in full, others with twelve digits, as C's <c>%.12g</c>.</summary>
+/// <summary>
+/// Formats numbers for aggregation replies: integers in full, and other numbers with twelve significant digits, like
+/// C's <c>%.12g</c>.
+/// </summary>
 internal static class NumberText
 {
     public const int BytesMax = RespDouble.TextBytesMax;

@@ -9,12 +9,15 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Aggregates;
 
-/// <summary>Fills the slots of a row from a document. What the part keeps costs no row, and a tag that was seen before no allocation.</summary>
+/// <summary>
+/// Fills the slots of an aggregation row from a document. Values that are stored in the index need no read of the
+/// document, and repeated tags are cached, so they need no allocation.
+/// </summary>
 internal sealed class RowLoader(int width, int dialect, Budget budget)
 {
     private const int TagsMax = 1 << 16;
 
-    /// <summary>For each slot the tags that were seen, by their codes.</summary>
+    /// <summary>For each slot, the cached text of tags, indexed by the tags' dictionary codes.</summary>
     private readonly byte[]?[]?[] _tags = new byte[]?[]?[width];
 
     private readonly PathWork _pathWork = new();
@@ -22,7 +25,9 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
 
     private long _codesEpoch;
 
-    /// <summary>Call before each batch. True: codes mean other tags from now on.</summary>
+    /// <summary>
+    /// Call this before each batch. If the index has reassigned its tag codes, clears the cache and returns true.
+    /// </summary>
     public bool ForgetsCodes(Matches matches)
     {
         if (_codesEpoch == matches.CodesEpoch)
@@ -63,7 +68,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         _ => Value.Of((uint)matches.Version(id).High),
     };
 
-    /// <summary>The fields of a hash that some sources read, or null for all.</summary>
+    /// <summary>Returns the hash fields that the sources read, or null if they read all fields.</summary>
     private byte[][]? FieldsOf(Source[] sources)
     {
         if (_fieldsBySources.TryGetValue(sources, out byte[][]? fields))
@@ -107,9 +112,13 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         if (!document.IsJson)
             return document.TryFind(source.Path!.Name, out ReadOnlySpan<byte> value) ? Value.Of(value.ToArray()) : Value.Missing;
         using var text = new ByteWriter();
-        if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, _pathWork, text) && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
-            return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
+        if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, _pathWork, text)
+            && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
+            return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null
+                : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
         text.Clear();
-        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, _pathWork, text) ? Value.Of(text.Written.ToArray()) : Value.Missing;
+        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, _pathWork, text)
+            ? Value.Of(text.Written.ToArray())
+            : Value.Missing;
     }
 }

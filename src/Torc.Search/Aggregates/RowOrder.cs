@@ -2,7 +2,7 @@ namespace Torc.Search.Aggregates;
 
 internal readonly record struct SortKey(int Slot, bool IsDescending = false)
 {
-    /// <summary>What is missing or null comes last in both directions.</summary>
+    /// <summary>Compares two values. Missing and null values sort last in both directions.</summary>
     public int Compare(in Value left, in Value right)
     {
         int order = left.IsNumber && right.IsNumber ? left.Number.CompareTo(right.Number) : Values.Compare(left, right);
@@ -10,14 +10,17 @@ internal readonly record struct SortKey(int Slot, bool IsDescending = false)
     }
 }
 
-/// <summary>An order of rows. Who keeps a row for comparing keeps the values of the keys first, in their order.</summary>
+/// <summary>
+/// A sort order for aggregation rows. A stored row must begin with the values of its sort keys, in key order, whereas
+/// an incoming row has them in their original slots.
+/// </summary>
 internal sealed class RowOrder(SortKey[] keys)
 {
     public ReadOnlySpan<SortKey> Keys => keys;
 
     public int[] Slots { get; } = [.. keys.Select(key => key.Slot)];
 
-    /// <summary>Compares a row that is passing by with one that was kept, by the first <paramref name="count"/> keys.</summary>
+    /// <summary>Compares an incoming row with a stored row by the first <paramref name="count"/> keys.</summary>
     public int ComparePassing(ReadOnlySpan<Value> row, ReadOnlySpan<Value> kept, int count)
     {
         for (int at = 0; at < count; at++)

@@ -3,22 +3,29 @@ using Torc.Base;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// A step that needs all rows before it gives any: groups, or a sort. The first store of a pipeline is filled on each part,
-/// sent, and merged. Each call does the work of about one row, so that callers can stop between any two.
+/// An aggregation step that needs all its input before it produces any output: a grouping or a sort. The first store of
+/// a pipeline is filled on each shard, sent as a partial result, and merged. Each call does about one row's worth of
+/// work, so that the caller can yield between calls.
 /// </summary>
 internal abstract class RowStore
 {
     public abstract void Add(ReadOnlySpan<Value> row);
 
-    /// <summary>Writes the next record of the partial; false when there is none.</summary>
+    /// <summary>Writes the next record of the partial result. Returns false if there are no more records.</summary>
     public abstract bool EncodeNext(ByteWriter to);
 
-    /// <summary>Merges the next record of a partial. <paramref name="isFirst"/> tells that another partial begins.</summary>
+    /// <summary>
+    /// Merges the next record of a partial result. <paramref name="isFirst"/> is true for the first record of each
+    /// partial result.
+    /// </summary>
     public abstract void MergeNext(ref ByteReader from, bool isFirst);
 
-    /// <summary>Gets ready for <see cref="TryGive"/>; false when it has to be called again.</summary>
+    /// <summary>
+    /// Does one step of the preparation for <see cref="TryGive"/>, such as sorting. Returns false if it must be called
+    /// again.
+    /// </summary>
     public virtual bool Settle() => true;
 
-    /// <summary>Puts the next row into its slots; false when there is none.</summary>
+    /// <summary>Writes the next output row into its slots. Returns false if there are no more rows.</summary>
     public abstract bool TryGive(Span<Value> row);
 }

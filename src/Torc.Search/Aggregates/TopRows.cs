@@ -3,10 +3,13 @@ using Torc.Base;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// <c>SORTBY</c> and <c>LIMIT</c>: the first rows of an order, in a heap with the last of them on top. A heap can be sorted a row
-/// at a time. Its partial is the number of rows that were seen (u64), then the values of each row that is kept.
+/// Implements <c>SORTBY</c> and <c>LIMIT</c>. It keeps the first offset + count rows in a heap whose root is the last
+/// of them, because heapsort can proceed one row at a time. A shard's partial result is the number of input rows (u64),
+/// followed by the values of each kept row.
 /// </summary>
-/// <param name="slots">What is kept of a row: the keys of the order, then what later steps read.</param>
+/// <param name="slots">
+/// The slots to keep of each row: first the sort keys, and then the slots that later steps read.
+/// </param>
 internal sealed class TopRows(RowOrder order, int[] slots, long offset, long count, Budget budget) : RowStore
 {
     private const int RowBytes = 32;
@@ -16,10 +19,13 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     private int _sorted, _encoded = -1;
     private long _given = offset;
 
-    /// <summary>Rows that came, kept or not.</summary>
+    /// <summary>The number of input rows, including discarded ones.</summary>
     public long Seen { get; private set; }
 
-    /// <summary>Counts the row and returns true if its first <paramref name="keys"/> keys show that it is not among the first.</summary>
+    /// <summary>
+    /// If the row's first <paramref name="keys"/> sort keys show that it is beyond the limit, counts it as seen and
+    /// returns true.
+    /// </summary>
     public bool TryPassOver(ReadOnlySpan<Value> row, int keys)
     {
         if (_rows.Count < _capacity || (_capacity > 0 && order.ComparePassing(row, _rows[0], keys) <= 0))
@@ -118,7 +124,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
         _rows[at] = kept;
     }
 
-    /// <summary>Puts a row in the place of the top of a heap of so many rows.</summary>
+    /// <summary>Replaces the root of a heap of <paramref name="size"/> rows, and restores the heap order.</summary>
     private void Sink(Value[] kept, int size)
     {
         int at = 0;

@@ -4,7 +4,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Search.Aggregates;
 
-/// <summary>The numbers are sent in partials.</summary>
+/// <summary>The type of a <see cref="Value"/>. The numbers are sent between nodes, so they must not change.</summary>
 public enum ValueKind : byte
 {
     /// <summary>The document has no such field. A reply leaves it out.</summary>
@@ -15,7 +15,10 @@ public enum ValueKind : byte
     List = 4,
 }
 
-/// <summary>What a row of an aggregate holds in one column, in 16 bytes. The arrays that it is made of must never change.</summary>
+/// <summary>
+/// The value of one column of an aggregation row, in 16 bytes. Arrays are not copied, so they must not be modified
+/// afterward.
+/// </summary>
 public readonly struct Value
 {
     private const int OwnBytes = 16, ArrayBytes = 24;
@@ -24,7 +27,7 @@ public readonly struct Value
 
     private readonly object? _content;
 
-    /// <summary>The number, or the bytes of a list with all that is in it.</summary>
+    /// <summary>The number or, for a list, its total size in bytes.</summary>
     private readonly double _number;
 
     private Value(object content, double number)
@@ -41,7 +44,7 @@ public readonly struct Value
 
     public bool IsMissing => _content is null;
 
-    /// <summary>Missing or null.</summary>
+    /// <summary>Whether the value is null or missing.</summary>
     public bool IsNothing => _content is null || _content == NullMark;
 
     public bool IsNumber => _content == NumberMark;
@@ -50,19 +53,19 @@ public readonly struct Value
 
     public bool IsList => _content is not null && _content.GetType() == typeof(Value[]);
 
-    /// <summary>Means something only when <see cref="IsNumber"/>.</summary>
+    /// <summary>The numeric value, which is valid only if <see cref="IsNumber"/> is true.</summary>
     public double Number => _number;
 
-    /// <summary>Empty when it is no text.</summary>
+    /// <summary>The string's bytes, or an empty span if the value is not a string.</summary>
     public ReadOnlySpan<byte> Text => IsText ? Unsafe.As<byte[]>(_content) : default;
 
-    /// <summary>Empty when it is no list.</summary>
+    /// <summary>The list's items, or an empty span if the value is not a list.</summary>
     public ReadOnlySpan<Value> Items => IsList ? Unsafe.As<Value[]>(_content) : default;
 
-    /// <summary>All but nothing, zero, and what is empty.</summary>
+    /// <summary>Whether the value is truthy: a nonzero number, or a nonempty string or list.</summary>
     public bool IsTrue => IsNumber ? _number != 0 : !Text.IsEmpty || !Items.IsEmpty;
 
-    /// <summary>The memory that keeping it takes, as if it shared nothing.</summary>
+    /// <summary>The value's memory size, assuming that its arrays are not shared.</summary>
     public long Bytes => OwnBytes + (IsText ? ArrayBytes + Text.Length : IsList ? (long)_number : 0);
 
     public static Value Of(double number) => new(NumberMark, number);
@@ -79,7 +82,7 @@ public readonly struct Value
         return new Value(items, Math.Min(bytes, 1L << 50));
     }
 
-    /// <summary>A number, or a text that spells one.</summary>
+    /// <summary>Converts a number or a numeric string to a number.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryNumber(out double number)
     {
@@ -87,17 +90,19 @@ public readonly struct Value
         return IsNumber || RespDouble.TryParse(Text, out number);
     }
 
-    /// <summary>Like <see cref="TryNumber"/>, but an empty text is 0, as in the expressions of RediSearch.</summary>
+    /// <summary>Like <see cref="TryNumber"/>, but an empty string is 0, as in the expressions of RediSearch.</summary>
     public bool TryOperand(out double number)
     {
         number = 0;
         return (IsText && Text.IsEmpty) || TryNumber(out number);
     }
 
-    /// <summary>A text itself, a number as a reply shows it, and anything else as empty.</summary>
+    /// <summary>
+    /// Returns a string unchanged, a number formatted as in a reply, and an empty span for any other value.
+    /// </summary>
     public ReadOnlySpan<byte> AsText() => IsNumber ? NumberText.Of(_number) : Text;
 
-    /// <summary>For error messages: the beginning only.</summary>
+    /// <summary>Describes the value for error messages, truncated to 64 bytes.</summary>
     public override string ToString() => Kind switch
     {
         ValueKind.Number or ValueKind.Text => Encoding.UTF8.GetString(AsText()[..Math.Min(AsText().Length, 64)]),

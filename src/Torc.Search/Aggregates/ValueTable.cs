@@ -1,6 +1,9 @@
 namespace Torc.Search.Aggregates;
 
-/// <summary>Numbers tuples of values in the order in which they first come. Looking one up allocates nothing.</summary>
+/// <summary>
+/// A hash table that assigns consecutive numbers to distinct tuples of values, in order of appearance. A lookup does
+/// not allocate.
+/// </summary>
 internal sealed class ValueTable(int width, Budget budget)
 {
     private const int EntryBytes = 16;
@@ -8,7 +11,9 @@ internal sealed class ValueTable(int width, Budget budget)
     private Value[] _values = new Value[width * 4];
     private uint[] _hashes = new uint[4];
 
-    /// <summary>Open addressing, at most half full. A place holds the number of a tuple plus one.</summary>
+    /// <summary>
+    /// Open addressing, at most half full. A bucket has a tuple's number plus one, or 0 if it is empty.
+    /// </summary>
     private int[] _places = new int[8];
 
     public int Count { get; private set; }

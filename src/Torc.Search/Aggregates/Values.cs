@@ -3,18 +3,20 @@ using Torc.Base;
 namespace Torc.Search.Aggregates;
 
 /// <summary>
-/// How values are sorted, told apart and sent. Unlike the comparisons of expressions, nothing here takes a text for a number:
-/// parts must agree on one total order.
+/// Ordering, hashing and serialization of aggregation values. Unlike comparisons in expressions, these never convert a
+/// string to a number, because all shards must agree on one total order. The encoding is:
 /// <code>
 /// kind u8 | number: f64 | text: length u32, bytes | list: count u32, values
 /// </code>
 /// </summary>
 internal static class Values
 {
-    /// <summary>Each step of a pipeline can put lists into a list once.</summary>
+    /// <summary>The maximum nesting of lists. Each step of a pipeline can add at most one level.</summary>
     private const int DepthMax = AggregateLimits.StepsMax + 2;
 
-    /// <summary>Numbers, then texts by their bytes, then lists, then nothing.</summary>
+    /// <summary>
+    /// Orders numbers first, then strings by their bytes, then lists, and finally null and missing values.
+    /// </summary>
     public static int Compare(in Value left, in Value right)
     {
         if (left.IsNumber && right.IsNumber)
@@ -34,7 +36,7 @@ internal static class Values
 
     public static bool AreSame(in Value left, in Value right) => left.IsText && right.IsText ? left.Text.SequenceEqual(right.Text) : Compare(left, right) == 0;
 
-    /// <summary>Equal for values that <see cref="AreSame"/>.</summary>
+    /// <summary>Returns a hash that is consistent with <see cref="AreSame"/>.</summary>
     public static ulong Hash(in Value value, ulong seed)
     {
         if (value.IsText)
@@ -58,7 +60,10 @@ internal static class Values
 
     public static double ReadNumber(this ref ByteReader from) => BitConverter.UInt64BitsToDouble(from.ReadUInt64());
 
-    /// <summary>The number of things that follow, each of at least a byte. One that cannot be true fails the reader.</summary>
+    /// <summary>
+    /// Reads the number of items that follow. Each takes at least a byte, so a count above the remaining length marks
+    /// the reader as failed.
+    /// </summary>
     public static int ReadCount(this ref ByteReader from)
     {
         uint count = from.ReadUInt32();

@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Search.Definitions;
 
-/// <summary>Reads the arguments of a command in turn. What is missing or malformed is a <see cref="SearchException"/> that names its place.</summary>
+/// <summary>
+/// Reads a command's arguments in order. A missing or malformed argument causes a <see cref="SearchException"/> that
+/// gives its position.
+/// </summary>
 internal sealed class ArgumentReader(CommandBuffer command, int first)
 {
     private const int TextBytesMax = 4096;
@@ -16,7 +19,7 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
 
     public ReadOnlySpan<byte> Peek => AtEnd ? default : command[At];
 
-    /// <summary>Takes the next argument if it is this word, in any case.</summary>
+    /// <summary>Consumes the next argument if it equals the word, ignoring case.</summary>
     public bool Take(string word)
     {
         if (AtEnd || !Ascii.EqualsIgnoreCase(command[At], word))
@@ -33,7 +36,7 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
 
     public ReadOnlySpan<byte> Bytes(string what) => AtEnd ? throw Expected(what) : command[At++];
 
-    /// <summary>A name or another short text.</summary>
+    /// <summary>Reads a name or another short string.</summary>
     public string Text(string what) =>
         Peek.Length > TextBytesMax ? throw Expected($"{what} of at most {TextBytesMax} bytes") : Encoding.UTF8.GetString(Bytes(what));
 
@@ -56,10 +59,10 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
     public double Number(string what, double min, double max) =>
         RespDouble.TryParse(Peek, out double value) && value >= min && value <= max ? Number(what) : throw Expected($"{what}, a number from {min} to {max}");
 
-    /// <summary>A count of arguments, which have to follow.</summary>
+    /// <summary>Reads a count, and checks that at least that many arguments follow.</summary>
     public int Count(string what) => (int)Integer($"the count of {what}", 0, Math.Max(0, command.Count - At - 1));
 
-    /// <summary>The value of the word that is next, among those of an enumeration.</summary>
+    /// <summary>Reads an enum member by its name, ignoring case.</summary>
     public T Choice<T>(string what)
         where T : struct, Enum
     {

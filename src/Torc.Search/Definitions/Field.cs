@@ -12,13 +12,13 @@ public enum FieldType
 }
 
 /// <summary>One attribute of an index's schema.</summary>
-/// <param name="Number">Its place in the schema. FT.ALTER only appends, so it never changes.</param>
-/// <param name="Name">What queries call it: the alias, or else the path.</param>
+/// <param name="Number">The field's position in the schema. FT.ALTER only appends, so it never changes.</param>
+/// <param name="Name">The name that queries use: the alias if there is one, and otherwise the path.</param>
 public sealed record Field(int Number, string Name, FieldPath Path, FieldType Type)
 {
     public bool IsSortable { get; init; }
 
-    /// <summary>UNF: it sorts with regard to case.</summary>
+    /// <summary>The UNF option, which makes sorting case-sensitive.</summary>
     public bool IsUnnormalized { get; init; }
 
     public bool IsIndexed { get; init; } = true;
@@ -29,7 +29,9 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
 
     public bool IsCaseSensitive { get; init; }
 
-    /// <summary>Only shown: suffixes are found in any field.</summary>
+    /// <summary>
+    /// The WITHSUFFIXTRIE option. It is reported but has no effect, because suffix queries work on any field.
+    /// </summary>
     public bool HasSuffixTrie { get; init; }
 
     public bool IndexesEmpty { get; init; }
@@ -38,17 +40,25 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
 
     public double Weight { get; init; } = 1;
 
-    /// <summary>What stands between the tags of one value; null: a value is one tag.</summary>
+    /// <summary>The byte that separates the tags in a value, or null if each value is a single tag.</summary>
     public byte? Separator { get; init; }
 
     public VectorOptions? Vector { get; init; }
 
-    /// <summary>What CREATE TABLE said of the column behind its name; null for a field that it did not make.</summary>
+    /// <summary>
+    /// The column definition that follows the column's name in CREATE TABLE, or null if the field was not created
+    /// through SQL.
+    /// </summary>
     public string? Declaration { get; init; }
 
-    /// <summary>A column of SQL of which a part knows nothing. Any value fits it.</summary>
+    /// <summary>
+    /// Whether this is a SQL column that is neither indexed nor stored in the index, so that the index accepts any
+    /// value for it.
+    /// </summary>
     public bool IsOnlyDeclared => Declaration is not null && !IsIndexed && !IsKept;
 
-    /// <summary>A part has its values, so that sorts and aggregates read no row.</summary>
+    /// <summary>
+    /// Whether the index stores the field's values, so that sorts and aggregations need not read the document.
+    /// </summary>
     public bool IsKept => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
 }

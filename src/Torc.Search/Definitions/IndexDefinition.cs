@@ -16,8 +16,9 @@ public enum DocumentKind
 }
 
 /// <summary>
-/// What FT.CREATE, FT.ALTER and FT.SYNUPDATE said of an index. Immutable. It is stored as the arguments that would create it,
-/// so that one parser serves both, and whatever that parser once accepted it has to accept for ever.
+/// The immutable definition of an index, from FT.CREATE, FT.ALTER and FT.SYNUPDATE. It is stored as the arguments that
+/// would create it, so the same parser reads commands and stored definitions. That parser must therefore keep accepting
+/// everything that any release has accepted.
 /// <code>
 /// u8 format (1) | u32 n | n blobs: the arguments of FT.CREATE, the name first | the synonyms
 /// </code>
@@ -73,15 +74,19 @@ public sealed class IndexDefinition
 
     public IReadOnlyList<Field> Fields => _fields;
 
-    /// <summary>The fields of a hash that matter to a part.</summary>
+    /// <summary>The names of the hash fields that indexing reads.</summary>
     public IReadOnlyList<byte[]> NamesRead => _namesRead.Words;
 
     public bool SkipsInitialScan { get; private set; }
 
-    /// <summary>It leaves out keys that have its prefix and its kind, and values that fit.</summary>
+    /// <summary>
+    /// Whether the index may omit valid documents that match its prefix and type, because of SKIPINITIALSCAN or FILTER.
+    /// </summary>
     public bool IsChoosy => SkipsInitialScan || FilterText is not null;
 
-    /// <summary>An option that nodes below cluster level 7 cannot parse, or null if the definition has none.</summary>
+    /// <summary>
+    /// An option that older nodes (below cluster feature level 7) cannot parse, or null if the definition has none.
+    /// </summary>
     public string? Level7Option { get; private set; }
 
     internal bool SplitsIdeographs => Language == Language.Chinese;
@@ -106,12 +111,12 @@ public sealed class IndexDefinition
 
     internal Synonyms Synonyms { get; }
 
-    /// <summary>Reads a whole FT.CREATE.</summary>
+    /// <summary>Parses an FT.CREATE command.</summary>
     public static bool TryParse(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? definition, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(
             () => new IndexDefinition(Rest(command, 1), Synonyms.None).CheckPaths(0), out definition, out error);
 
-    /// <summary>Null when the bytes are no definition.</summary>
+    /// <summary>Decodes a stored definition. Returns null if the bytes are invalid.</summary>
     public static IndexDefinition? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
@@ -121,7 +126,10 @@ public sealed class IndexDefinition
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
             arguments.Add(reader.ReadBlob().ToArray());
         var synonyms = Synonyms.Decode(ref reader);
-        return reader.Complete && SearchException.Try(() => new IndexDefinition([.. arguments], synonyms), out IndexDefinition? decoded, out _) ? decoded : null;
+        return reader.Complete
+            && SearchException.Try(() => new IndexDefinition([.. arguments], synonyms), out IndexDefinition
+            ? decoded, out _) ? decoded
+            : null;
     }
 
     public byte[] Encode()
@@ -135,19 +143,26 @@ public sealed class IndexDefinition
         return to.Written.ToArray();
     }
 
-    /// <summary>The commands that make it: FT.CREATE, and an FT.SYNUPDATE for each group.</summary>
+    /// <summary>
+    /// Returns the commands that recreate the index: FT.CREATE, and an FT.SYNUPDATE for each synonym group.
+    /// </summary>
     public IEnumerable<byte[][]> Commands() =>
-        Synonyms.Groups.Select(byte[][] (group) => ["FT.SYNUPDATE"u8.ToArray(), _arguments[0], group.Key, "SKIPINITIALSCAN"u8.ToArray(), .. group]).Prepend(["FT.CREATE"u8.ToArray(), .. _arguments]);
+        Synonyms.Groups
+            .Select(byte[][] (group) => ["FT.SYNUPDATE"u8.ToArray(), _arguments[0], group.Key, "SKIPINITIALSCAN"u8.ToArray(), .. group])
+            .Prepend(["FT.CREATE"u8.ToArray(), .. _arguments]);
 
-    /// <summary>Reads a whole FT.ALTER.</summary>
+    /// <summary>Parses an FT.ALTER command, and creates the altered definition.</summary>
     public bool TryAlter(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(() => Altered(command), out next, out error);
 
-    /// <summary>Reads a whole FT.SYNUPDATE. Synonyms are looked up by queries, so they hold for old documents too.</summary>
+    /// <summary>
+    /// Parses an FT.SYNUPDATE command, and creates the updated definition. Synonyms are expanded at query time, so they
+    /// also apply to existing documents.
+    /// </summary>
     public bool TryUpdateSynonyms(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(() => WithSynonyms(command), out next, out error);
 
-    /// <summary>The reply of FT.SYNDUMP.</summary>
+    /// <summary>Writes the reply of FT.SYNDUMP.</summary>
     public void WriteSynonyms(ByteWriter to, RespProtocol protocol) => Synonyms.WriteReply(to, protocol);
 
     public bool Covers(ReadOnlySpan<byte> key)
@@ -160,13 +175,15 @@ public sealed class IndexDefinition
         return false;
     }
 
-    /// <summary>Whether this field of a hash matters to a part.</summary>
+    /// <summary>Whether indexing reads the given hash field.</summary>
     public bool Reads(ReadOnlySpan<byte> hashField) => _namesRead.Contains(hashField);
 
-    /// <summary>The field of this name, or else of this path.</summary>
+    /// <summary>Finds a field by its name or, failing that, by its path.</summary>
     public Field? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Whether it is <paramref name="earlier"/> with no other change than more fields or other synonyms.</summary>
+    /// <summary>
+    /// Whether this definition differs from <paramref name="earlier"/> only in added fields or in its synonyms.
+    /// </summary>
     internal bool Extends(IndexDefinition earlier) =>
         _arguments.Length >= earlier._arguments.Length && earlier._arguments.Index().All(old => old.Item.AsSpan().SequenceEqual(_arguments[old.Index]));
 
@@ -178,7 +195,8 @@ public sealed class IndexDefinition
     private IndexDefinition Altered(CommandBuffer command)
     {
         var reader = new ArgumentReader(command, 2);
-        reader.Take("SKIPINITIALSCAN"); // replicas would differ in the rows that they have the new field of
+        // This option is ignored, or replicas would disagree on which documents have the new field indexed.
+        reader.Take("SKIPINITIALSCAN");
         reader.Expect("SCHEMA");
         reader.Expect("ADD");
         byte[][] added = Rest(command, reader.At);
@@ -258,7 +276,10 @@ public sealed class IndexDefinition
         Level7Option = "INDEXALL";
     }
 
-    /// <summary>Options that save memory in Redis. They are shown, and take nothing away.</summary>
+    /// <summary>
+    /// Reads an option that saves memory in Redis by disabling a feature. Torc reports these options, but disables
+    /// nothing.
+    /// </summary>
     private void ReadFlag(ArgumentReader reader)
     {
         if (Ascii.EqualsIgnoreCase(reader.Peek, "TEMPORARY"u8))

@@ -6,7 +6,10 @@ using Torc.Search.Documents;
 
 namespace Torc.Search.Definitions;
 
-/// <summary>FT.CREATE's FILTER: an expression of aggregates over the values of a document, which need not be in the schema.</summary>
+/// <summary>
+/// The FILTER option of FT.CREATE: an expression in FT.AGGREGATE syntax over a document's fields, which need not be in
+/// the schema.
+/// </summary>
 internal sealed class IndexFilter
 {
     private const string KeyName = "__key";
@@ -16,12 +19,14 @@ internal sealed class IndexFilter
 
     public IndexFilter(string text, IndexDefinition definition)
     {
-        _filter = DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out string? error) ? filter : throw new SearchException(error);
+        _filter = DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out string? error)
+            ? filter
+            : throw new SearchException(error);
         Paths = [.. _filter.Names.Select(name => name == KeyName ? null : definition.Find(name)?.Path ?? FieldPath.Parse(name, definition.IsJson))];
         _isNumber = [.. _filter.Names.Select(name => definition.Find(name)?.Type == FieldType.Numeric)];
     }
 
-    /// <summary>For each name of the expression; null for the key.</summary>
+    /// <summary>The path of each field that the expression uses. The entry for <c>__key</c> is null.</summary>
     public FieldPath?[] Paths { get; }
 
     public bool Accepts(ReadOnlySpan<byte> key, Document document, PathWork work, ByteWriter scratch)
@@ -33,7 +38,9 @@ internal sealed class IndexFilter
             if (Paths[index] is not { } path)
                 values[index] = Value.Of(key.ToArray());
             else if (document.TryWrite(path, 2, work, scratch))
-                values[index] = _isNumber[index] && RespDouble.TryParse(scratch.Written, out double number) ? Value.Of(number) : Value.Of(scratch.Written.ToArray());
+                values[index] = _isNumber[index] && RespDouble.TryParse(scratch.Written, out double number)
+                    ? Value.Of(number)
+                    : Value.Of(scratch.Written.ToArray());
         }
         return _filter.Accepts(values);
     }

@@ -4,7 +4,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Definitions;
 
-/// <summary>Groups of terms that find each other. Immutable. Encoded as <c>u32 n | n times: blob term, blob group</c>.</summary>
+/// <summary>
+/// The immutable synonym groups of an index. A search for a term also matches the other terms of its groups. The
+/// encoding is <c>u32 n | n times: blob term, blob group</c>.
+/// </summary>
 internal sealed class Synonyms
 {
     public static readonly Synonyms None = new([]);
@@ -46,7 +49,7 @@ internal sealed class Synonyms
     public Synonyms With(byte[] group, IEnumerable<byte[]> terms) =>
         new([.. _members, .. terms.Select(term => Letters.Lower(term)).Except(_termsOfGroup[group], BytesComparer.Instance).Select(term => (term, group))]);
 
-    /// <summary>The other terms of the groups that this one is in.</summary>
+    /// <summary>Returns the other terms of all groups that contain the given term.</summary>
     public byte[][] Of(byte[] term) =>
         _groupsOfTerm.Contains(term) ? [.. _groupsOfTerm[term].SelectMany(group => _termsOfGroup[group]).Except([term], BytesComparer.Instance)] : [];
 

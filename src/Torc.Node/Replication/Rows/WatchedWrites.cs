@@ -5,15 +5,17 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Remembers the newest write that this node's replicas have received for each key that one of its clients watches.
-/// The rows cannot always tell, because a flush, tombstone collection or a delete on a single node leaves no record.
-/// Sessions add and remove keys while shards report writes, so all members are thread-safe.
+/// Remembers the newest write that this node's replicas have received for each key that one of its clients watches with
+/// WATCH. The stored rows do not always show that a key was written, because a flush, tombstone collection or a delete
+/// on a single node leaves no record. Sessions add and remove keys while shards report writes, so all members are
+/// thread-safe.
 /// </summary>
 internal sealed class WatchedWrites
 {
     private readonly record struct Entry(int Watchers, Version Newest);
 
-    private readonly ConcurrentDictionary<ulong, Entry> _entries = new(); // by gate key
+    // Indexed by gate key, which is a hash of the database and the key.
+    private readonly ConcurrentDictionary<ulong, Entry> _entries = new();
     private int _count, _interruptions;
 
     /// <summary>The number of watches over all connections.</summary>

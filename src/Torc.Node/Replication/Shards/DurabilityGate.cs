@@ -3,7 +3,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;
 
-/// <summary>How far a record must have come before a client or a peer may hear of it.</summary>
+/// <summary>How durable a log record must be before it may be revealed to a client or a peer.</summary>
 public enum GateMode
 {
     /// <summary>There is no log to wait for.</summary>
@@ -16,7 +16,10 @@ public enum GateMode
     UntilSynced,
 }
 
-/// <summary>What the host must do with the gated effects of a turn.</summary>
+/// <summary>
+/// What the host must do with a turn's gated effects, which are the replies and peer messages that depend on the log. A
+/// turn is one batch of inputs that a shard handles under its lock.
+/// </summary>
 public enum GateDecision
 {
     /// <summary>The turn has no gated effects.</summary>
@@ -52,7 +55,8 @@ public readonly record struct HeldTurn(Outbox Outbox, object? State);
 public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Action<Outbox> sendFrames)
 {
     private readonly ConcurrentQueue<HeldTurn> _held = new();
-    private HeldTurn _oldest; // taken out of the queue, because peeking makes the queue give up reusing its memory
+    // Kept outside the queue, because peeking stops a ConcurrentQueue from reusing its memory.
+    private HeldTurn _oldest;
     private int _heldCount;
     private long _heldBytes;
     private long _safeOffset;
@@ -73,7 +77,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     public void Advance(long writtenOffset, long durableOffset) =>
         Interlocked.Exchange(ref _safeOffset, mode == GateMode.UntilSynced ? durableOffset : writtenOffset);
 
-    /// <summary>Whether the log is safe up to the barrier.</summary>
+    /// <summary>Whether the log is safe up to the barrier, which is a log offset.</summary>
     public bool IsOpen(long barrier) => mode == GateMode.Open || barrier <= Interlocked.Read(ref _safeOffset);
 
     public GateDecision Decide(Outbox outbox)

@@ -9,9 +9,13 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="Expired">Keys that were deleted because they had expired.</param>
 /// <param name="Changes">Writes that changed a key.</param>
 /// <param name="Evicted">Keys that were evicted to free memory.</param>
-/// <param name="ExpiredFields">Expired hash fields that were removed in the background or by a past TTL.</param>
+/// <param name="ExpiredFields">
+/// Hash fields that were removed by background expiration, or by setting an expiry time in the past.
+/// </param>
 /// <param name="ExpiredBySweep">The expired keys that the background sweep found.</param>
-/// <param name="Flushed">Keys of this node's replicas that a flush has left to compaction.</param>
+/// <param name="Flushed">
+/// Keys that a flush has removed from this node's replicas. Compaction frees their space later.
+/// </param>
 /// <param name="LostWrites">Writes that this node's replicas discarded in conflicts between data centers.</param>
 public sealed record KeyCounts(
     long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields, long ExpiredBySweep,
@@ -34,8 +38,8 @@ public sealed record KeyCounts(
 
 /// <summary>
 /// Keyspace statistics for the requests that one shard has coordinated. The counts only rise, and any thread may read
-/// them. Only the shard's own turns write them, so a plain addition is enough and no other CPU competes for the cache
-/// line.
+/// them. They are written only under the shard's lock, so a plain addition is enough and no other CPU competes for the
+/// cache line.
 /// </summary>
 public sealed class KeyCounters
 {
@@ -47,8 +51,8 @@ public sealed class KeyCounters
         Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites));
 
     /// <summary>
-    /// About how long keys with a deadline have to live, in milliseconds, of those that the sweep for expired keys saw
-    /// last; 0: it saw none.
+    /// Returns the approximate mean TTL, in milliseconds, of the keys with a TTL that the expiry sweep has recently
+    /// sampled, or 0 if it has sampled none.
     /// </summary>
     public double MeanMsToLive(int keyspace) => Volatile.Read(ref _meanMsToLive[keyspace]);
 
@@ -60,7 +64,9 @@ public sealed class KeyCounters
             _misses++;
     }
 
-    /// <summary>Thread-safe, but only for counters that no shard writes.</summary>
+    /// <summary>
+    /// Adds hits and misses atomically. This is thread-safe only on an instance that no shard writes to.
+    /// </summary>
     internal void AddLookups(int hits, int misses)
     {
         if (hits > 0)
@@ -71,7 +77,10 @@ public sealed class KeyCounters
 
     internal void Expire() => _expired++;
 
-    /// <summary>As in Redis, a hash that ends with its last field does not count as an expired key.</summary>
+    /// <summary>
+    /// Counts an expired key or expired hash fields. As in Redis, a hash that is deleted because its last field expired
+    /// does not count as an expired key.
+    /// </summary>
     internal void Expire(ExpiredParts parts, bool isBySweep = false)
     {
         _expiredBySweep += isBySweep && parts.Fields == 0 ? 1 : 0;

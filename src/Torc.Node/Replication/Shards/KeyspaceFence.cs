@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Shards;
 
 internal static class KeyspaceFence
 {
-    /// <summary>Returns false if the request may run now.</summary>
+    /// <summary>Queues the request if it must wait for the fence. Returns false if it may run now.</summary>
     public static bool TryDelay(Shard shard, Request request)
     {
         if (!shard.View.Map!.IsFenced(request.Keyspace) || !IsNewWork(shard, request))
@@ -31,7 +31,10 @@ internal static class KeyspaceFence
         && (shard.Operations.HasKeyOperationIn(keyspace) || shard.Batches.HasAnyIn(keyspace)
             || shard.Commits.Parts.HasLock(key => key.Entry.Keyspace == keyspace));
 
-    /// <summary>Reads are delayed like writes, so that the commands of a pipeline keep their order.</summary>
+    /// <summary>
+    /// Whether the request starts new work, as opposed to continuing work from before the fence. Reads are delayed like
+    /// writes, so that the commands of a pipeline keep their order.
+    /// </summary>
     private static bool IsNewWork(Shard shard, Request request) => request.Owner is null && request.Kind switch
     {
         CommandKind.Read or CommandKind.Write => true,

@@ -10,14 +10,15 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 internal sealed class MapChange(Shard shard)
 {
-    /// <summary>Until then the nodes of blocked clients have the map, too.</summary>
+    /// <summary>The time allowed for a new map to reach the nodes that blocked clients are connected to.</summary>
     private const int MapPropagationMs = 100;
 
     private ulong _epoch;
     private long[] _settledMicros = []; // by partition; see HasJustMoved
 
     /// <summary>
-    /// The epoch of the map that the shard acts by; its copies are judged by it. Read by other threads.
+    /// The epoch of the map that the shard uses, and to which the sync state of its replicas refers. Any thread may
+    /// read it.
     /// </summary>
     public ulong Epoch => Volatile.Read(ref _epoch);
 
@@ -29,7 +30,8 @@ internal sealed class MapChange(Shard shard)
         partition < _settledMicros.Length && shard.Now.MonotonicMicros < _settledMicros[partition];
 
     /// <summary>
-    /// The view has the new map already. <paramref name="previous"/>: the one before in this run, null at first.
+    /// Applies a map that the shard's cluster view already contains. <paramref name="previous"/> is the map that it
+    /// replaces, or null for the first map since the process started.
     /// </summary>
     public void Apply(ClusterMap? previous, ClusterMap map)
     {
@@ -50,7 +52,10 @@ internal sealed class MapChange(Shard shard)
             OnSwapped();
     }
 
-    /// <summary>To a node that is joining, all replicas are new.</summary>
+    /// <summary>
+    /// Starts the grace period of <see cref="HasJustMoved"/> for each partition whose replicas have changed. On a node
+    /// that has just joined, that applies to all partitions.
+    /// </summary>
     private void NoteMoves(ClusterMap? previous, ClusterMap map)
     {
         ushort self = shard.View.Self;
@@ -64,7 +69,8 @@ internal sealed class MapChange(Shard shard)
     }
 
     /// <summary>
-    /// Names mean other keys now: for clients that wait for some, and for those that cache what they read.
+    /// Handles SWAPDB. Database numbers now refer to other keys, so blocked clients must retry, and client-side caches
+    /// must be invalidated.
     /// </summary>
     private void OnSwapped()
     {
@@ -73,8 +79,9 @@ internal sealed class MapChange(Shard shard)
     }
 
     /// <summary>
-    /// A node that is no member of a partition misses its writes. So a newcomer's copy is incomplete each time that the
-    /// partition's sets change, and when the node starts. What it holds already need not be copied again.
+    /// Updates the sync state of one replica. A node receives a partition's writes only while it is a current or future
+    /// replica. A newly assigned replica must therefore catch up whenever the partition's replica sets change, and when
+    /// the node starts. Data that it already has need not be copied again.
     /// </summary>
     private void UpdateSyncState(ClusterMap? previous, ClusterMap map, ushort partition)
     {

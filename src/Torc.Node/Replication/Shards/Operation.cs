@@ -20,9 +20,9 @@ internal interface IResumable
 /// so a late answer never counts for another operation in the same slot.
 /// </summary>
 /// <remarks>
-/// An operation often replies in a later turn than the one in which it read or appended a record. It therefore
-/// remembers the log offset past those records, and the turn in which it ends waits for the log up to there. This is
-/// why the local replica can count toward a quorum without an acknowledgment message.
+/// An operation often replies in a later turn (batch of shard inputs) than the one in which it read or appended a
+/// record. It therefore remembers the log offset past those records, and the turn in which it ends waits for the log up
+/// to that offset. This is why the local replica can count toward a quorum without an acknowledgment message.
 /// </remarks>
 internal abstract class Operation(Shard shard)
 {
@@ -36,7 +36,8 @@ internal abstract class Operation(Shard shard)
     public ulong Id { get; set; }
 
     /// <summary>
-    /// The operation is in the table, where answers and timeouts find it. One that ends at once is never added.
+    /// Whether the operation is in the table, where answers and timeouts find it. An operation that finishes
+    /// immediately is never added.
     /// </summary>
     public bool IsRegistered { get; set; }
 
@@ -109,7 +110,10 @@ internal abstract class Operation(Shard shard)
     {
     }
 
-    /// <summary>Call after reading or changing the local copy when the answer may come in a later turn.</summary>
+    /// <summary>
+    /// Records the log offset that the reply depends on. Call it after reading or writing the local replica if the
+    /// reply may be sent in a later turn.
+    /// </summary>
     internal void RememberObserved() => _observed = Math.Max(_observed, Shard.Outbox.Barrier);
 
     /// <summary>

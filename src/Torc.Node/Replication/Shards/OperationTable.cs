@@ -13,10 +13,13 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 internal sealed class OperationTable(int operationsMax)
 {
-    /// <summary>A walk over thousands of operations would otherwise wait for a cache miss at each one.</summary>
+    /// <summary>
+    /// How many slots ahead a scan prefetches. Without prefetching, a scan of thousands of operations would wait for a
+    /// cache miss at each one.
+    /// </summary>
     private const int PrefetchDistance = 16;
 
-    /// <summary>The part of an operation that holds its ID and deadline, at any alignment.</summary>
+    /// <summary>The bytes to prefetch per operation: enough to cover its ID and deadline at any alignment.</summary>
     private const int TickBytes = 128;
 
     private readonly Stack<int> _free = new();
@@ -29,10 +32,14 @@ internal sealed class OperationTable(int operationsMax)
 
     public int Count { get; private set; }
 
-    /// <summary>Of the operation that was added last; those added later have greater numbers.</summary>
+    /// <summary>
+    /// The sequence number of the most recently added operation. Later operations get higher numbers.
+    /// </summary>
     public ulong LastNumber => _added;
 
-    /// <summary>The operations that belong to transactions' holds. They have a limit of their own.</summary>
+    /// <summary>
+    /// The number of operations that hold (reserve) a key for a transaction. They have a separate limit.
+    /// </summary>
     public int Holds { get; private set; }
 
     public bool IsFull => Count - Holds >= operationsMax;
@@ -75,8 +82,7 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>
-    /// Whether a request on a key, or the delivery of a hint, with this number or a lower one is still under way.
-    /// Numbers rise with each operation that is added.
+    /// Whether a single-key operation or a hint delivery with this sequence number or a lower one is still in progress.
     /// </summary>
     public bool HasKeyOperation(ulong number)
     {
@@ -100,7 +106,9 @@ internal sealed class OperationTable(int operationsMax)
         return false;
     }
 
-    /// <summary>The last of the writes under way that came after one, and took its place on the key.</summary>
+    /// <summary>
+    /// Returns the newest write in progress that overwrites the given write, or null if there is none.
+    /// </summary>
     public WriteOperation? LastAfter(WriteOperation write)
     {
         WriteOperation? last = null;
@@ -112,7 +120,10 @@ internal sealed class OperationTable(int operationsMax)
         return last;
     }
 
-    /// <summary>Another node has a request of the line and has not answered it.</summary>
+    /// <summary>
+    /// Whether a request of the given line (one connection's or peer's requests on one key) has been forwarded to
+    /// another node and is still unanswered.
+    /// </summary>
     public bool IsForwarding(in ForwardLine line)
     {
         for (int slot = 0; slot < _used; slot++)
@@ -123,7 +134,7 @@ internal sealed class OperationTable(int operationsMax)
         return false;
     }
 
-    /// <summary>Those under way on a key, here or at another coordinator.</summary>
+    /// <summary>Returns the requests in progress on a key, including those forwarded to another coordinator.</summary>
     public IEnumerable<Request> RequestsOn(ulong gateKey)
     {
         for (int slot = 0; slot < _used; slot++)
@@ -141,7 +152,7 @@ internal sealed class OperationTable(int operationsMax)
         return slot < (uint)_used && _generations[slot] == (uint)(id >> 32) ? _operations[slot] : null;
     }
 
-    /// <summary>Gives an operation a new id: answers to what it asked so far no longer reach it.</summary>
+    /// <summary>Gives an operation a new ID, so that answers to its earlier messages no longer reach it.</summary>
     public void Renew(Operation operation)
     {
         if (!operation.IsRegistered)
@@ -165,7 +176,7 @@ internal sealed class OperationTable(int operationsMax)
             CountForward(forward.Line.GateKey, -1);
     }
 
-    /// <summary>Time passed: those that are late end, the others may do something about it.</summary>
+    /// <summary>Times out the operations whose deadline has passed, and delivers a tick to the others.</summary>
     public void Tick(Instant now, OperationPool pool)
     {
         foreach (Operation operation in Snapshot())
@@ -180,7 +191,7 @@ internal sealed class OperationTable(int operationsMax)
         }
     }
 
-    /// <summary>The shard acts by another map.</summary>
+    /// <summary>Notifies all operations that the shard has adopted a new cluster map.</summary>
     public void MapChanged(ClusterMap previous, ClusterMap map, OperationPool pool)
     {
         foreach (Operation operation in Snapshot())
@@ -192,7 +203,7 @@ internal sealed class OperationTable(int operationsMax)
         }
     }
 
-    /// <summary>Nothing is to be expected from a node any more.</summary>
+    /// <summary>Notifies all operations that a peer is down and will not answer.</summary>
     public void PeerDown(ushort node, OperationPool pool)
     {
         foreach (Operation operation in Snapshot())
@@ -204,7 +215,9 @@ internal sealed class OperationTable(int operationsMax)
         }
     }
 
-    /// <summary>All operations at the time of the call: others end and begin while they are walked through.</summary>
+    /// <summary>
+    /// Copies the current operations into a list, because operations start and end while the caller iterates.
+    /// </summary>
     private List<Operation> Snapshot()
     {
         _walk.Clear();

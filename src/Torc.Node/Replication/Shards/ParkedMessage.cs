@@ -17,10 +17,13 @@ internal sealed class ParkedMessage(Shard shard, ushort from, in PeerMessage mes
     private readonly ulong _epoch = message.Epoch;
     private readonly byte[] _body = message.Body.ToArray();
 
-    /// <summary>The fetch that it waits for, if any. That can take minutes, so it is not handled again before.</summary>
+    /// <summary>
+    /// The chunk transfer that the message waits for, if any. A transfer can take minutes, so the message is not
+    /// retried until it ends.
+    /// </summary>
     public ChunkFetch? Transfer { get; init; }
 
-    /// <summary>Who sent it does not wait any more.</summary>
+    /// <summary>Drops the message after its wait has timed out. The sender no longer expects an answer.</summary>
     public void GiveUp() => shard.Replicas.Parked--;
 
     public void Resume(ColdRead? finished)

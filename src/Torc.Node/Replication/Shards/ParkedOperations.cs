@@ -4,9 +4,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// Work that waits for storage, because a turn must not block. A disk read is handed to the host through the outbox,
-/// and its waiters resume when it finishes. Work that found the log full resumes, in order, whenever storage makes
-/// progress and on every tick.
+/// Work that waits for storage, because a shard must not block during a turn (one batch of inputs). A disk read, or
+/// cold read, is handed to the host through the outbox, and its waiters resume when it finishes. Work that found the
+/// log full resumes, in order, whenever storage makes progress and on every tick.
 /// </summary>
 internal sealed class ParkedOperations(OperationPool pool)
 {
@@ -15,10 +15,10 @@ internal sealed class ParkedOperations(OperationPool pool)
     private List<IResumable> _stalled = [];
     private List<IResumable> _resuming = [];
 
-    /// <summary>Something waits for space in the log.</summary>
+    /// <summary>Whether any work is waiting for space in the log.</summary>
     public bool HasStalled => _stalled.Count > 0;
 
-    /// <summary>Waits for a cold read, or for space in the log when null.</summary>
+    /// <summary>Parks work until <paramref name="cold"/> finishes or, if it is null, until the log has space.</summary>
     public void Park(IResumable resumable, ColdRead? cold, Outbox outbox)
     {
         if (cold is null)
@@ -42,7 +42,10 @@ internal sealed class ParkedOperations(OperationPool pool)
             Resume(resumable, read);
     }
 
-    /// <summary>The read's operation has ended, but views of its records may be in use until the turn ends.</summary>
+    /// <summary>
+    /// Schedules the release of a read whose operation has ended. The release is deferred because views of its records
+    /// may be in use until the turn ends.
+    /// </summary>
     public void Retire(ColdRead read) => _retired.Add(read);
 
     public void ReleaseRetired()
@@ -52,7 +55,7 @@ internal sealed class ParkedOperations(OperationPool pool)
         _retired.Clear();
     }
 
-    /// <summary>What found the log full tries again.</summary>
+    /// <summary>Retries the work that found the log full.</summary>
     public void OnStorageProgress()
     {
         if (_stalled.Count == 0)

@@ -16,8 +16,10 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
         switch (message.Kind)
         {
             case PeerMessageKind.Proposal or PeerMessageKind.EditProposal or PeerMessageKind.ProposalChain:
-            case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
-                or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
+            case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read
+                or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
+                or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor
+                or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
                 shard.Replicas.Handle(from, message, null);
                 break;
             case PeerMessageKind.PassedWrite:

@@ -61,7 +61,10 @@ internal sealed class PeerReplies(Shard shard)
         }
     }
 
-    /// <summary>The operation that waits for this answer to a write, a read or a forward.</summary>
+    /// <summary>
+    /// Gets the operation ID from the answer to a write, a read or a forwarded request. Returns false for other
+    /// messages.
+    /// </summary>
     public static bool TryOperationOf(in PeerMessage message, out ulong operation)
     {
         bool isAnswer = message.Body.Length >= sizeof(ulong)

@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Shards;
 
 /// <summary>
 /// Keeps a connection's commands in order on the only shard of a standalone node, while one of them waits for a key
-/// that a transaction may hold.
+/// that a transaction may hold. A hold reserves a key, so that other requests queue until the transaction ends.
 /// </summary>
 /// <remarks>
 /// The session sends such a node a whole pipeline at once. That is normally enough, because a command that waits has
@@ -17,10 +17,13 @@ internal sealed class PipelinesBehindHolds(Shard shard) : IReplyListener
     private readonly Dictionary<long, List<Request>> _bySession = [];
     private readonly Queue<long> _answered = new();
 
-    /// <summary>If false, <see cref="TryTake"/> would take nothing.</summary>
+    /// <summary>A cheap precheck. If it is false, <see cref="TryTake"/> would return false for any request.</summary>
     public bool MayTake => shard.Operations.Holds > 0 || _bySession.Count > 0;
 
-    /// <summary>Returns false if the request can take its usual route.</summary>
+    /// <summary>
+    /// Takes over a request that must wait for a held key, or that follows such a request in its pipeline. Returns
+    /// false if the request can take its usual route.
+    /// </summary>
     public bool TryTake(Request request)
     {
         Request call = request.Call ?? request;

@@ -19,7 +19,8 @@ namespace Torc.Node.Replication.Shards;
 public sealed class Prefetcher
 {
     /// <summary>
-    /// Inputs whose memory is asked for at once: about as many loads as the processor can have under way.
+    /// The maximum number of inputs that are prefetched together. It roughly matches the number of loads that a CPU can
+    /// have in flight.
     /// </summary>
     public const int BatchMax = 32;
 
@@ -32,10 +33,11 @@ public sealed class Prefetcher
     internal Prefetcher(Shard shard) => _shard = shard;
 
     /// <summary>
-    /// For the first of some requests; how many that are. A single one would wait as long here as when it runs.
+    /// Prefetches for up to <see cref="BatchMax"/> upcoming requests, and returns how many it covered. A single request
+    /// is not prefetched, because its cache misses would cost as much here as when it runs.
     /// </summary>
     [SkipLocalsInit]
-    [MethodImpl(MethodImplOptions.NoInlining)] // a caller would clear the scratch space
+    [MethodImpl(MethodImplOptions.NoInlining)] // if inlined, the caller would zero the scratch space
     public int Prefetch(ReadOnlySpan<Request> next)
     {
         int count = Math.Min(next.Length, BatchMax);
@@ -60,8 +62,8 @@ public sealed class Prefetcher
     }
 
     /// <summary>
-    /// For the messages of a peer that come next, those for other shards passed over, and for the operations that wait
-    /// for its answers; how many messages that are.
+    /// Prefetches for a peer's next messages, and for the operations that they answer. Messages for other shards are
+    /// skipped. Returns the number of messages read.
     /// </summary>
     public int Prefetch(ref PeerMessageReader next)
     {
@@ -80,7 +82,9 @@ public sealed class Prefetcher
         return count;
     }
 
-    /// <summary>Call this before each key of a write batch. Every so often it prefetches the next keys.</summary>
+    /// <summary>
+    /// Call this before each key of a write batch. It prefetches <see cref="BatchMax"/> keys at a time.
+    /// </summary>
     internal void Prefetch(BatchKey[] keys, int next)
     {
         int count = Math.Min(keys.Length - next, BatchMax);

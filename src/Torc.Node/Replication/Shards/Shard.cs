@@ -51,10 +51,10 @@ using Torc.Node.Replication.Paging;
 //   5. If a newer promise preempts the write, the operation starts again. If it then finds its own ID in the row, it
 //      returns the recorded reply, so the increment is applied exactly once.
 //
-// DURABILITY. A turn never waits for the disk. Instead, whatever reads or writes a record raises the outbox's barrier
-// to that record's log offset, and the host's DurabilityGate holds the turn's replies and gated messages until the log
-// is safe up to there. So neither a client nor a peer is told of a write that a crash could still lose, within the
-// limits of the durability setting.
+// DURABILITY. A turn never waits for the disk. Instead, any code that reads or writes a record raises the outbox's
+// barrier to that record's log offset, and the host's DurabilityGate holds the turn's replies and gated messages until
+// the log is safe up to that offset. So neither a client nor a peer sees a write that a crash could still lose, within
+// the limits of the durability setting.
 //
 // BACKGROUND WORK runs in Tick: catching up and anti-entropy (ShardRepair), hinted handoff (HintReplay), tombstone
 // collection (Tombstones), expiry (ExpirySweep) and the upkeep of large values (ChunkedRows). A replica counts toward a
@@ -119,7 +119,8 @@ public sealed class Shard
         FlushWatermarks = new FlushWatermarks(store, Keys);
         Trees = new RowTrees(store, FlushWatermarks, node.PartitionCount);
         _syncState = SyncState.Open(store, disk, storage.Durability, node.PartitionCount, report, node.Identity.Incarnation);
-        // A node that was no member may still be told that it was one.
+        // Without a stored map, the log is not suspect yet. Peers may still report that this node was a member before
+        // (see OnViewChanged).
         _isLogSuspect = !_syncState.IsProved && node.Identity.Map is not null;
         _behind = new bool[node.PartitionCount];
         GcWatermarks = GcWatermarks.Open(store, disk, Clock, _syncState);
@@ -224,7 +225,9 @@ public sealed class Shard
 
     public bool HasStalled => _parked.HasStalled;
 
-    /// <summary>Work other than a reply waits for the log to be synced, so the host should not put that off.</summary>
+    /// <summary>
+    /// Whether work other than a reply waits for the log to be synced, so that the host should not delay the sync.
+    /// </summary>
     public bool AwaitsSync => HasStalled || _repair.CatchUp.AwaitsLog || AdvertisedOffset == 0;
 
     /// <summary>
@@ -232,7 +235,7 @@ public sealed class Shard
     /// </summary>
     public IReadOnlyList<bool> InSyncPartitions => _syncState.Flags;
 
-    /// <summary>This process run, and the earlier runs that the log records.</summary>
+    /// <summary>The runs of the process (one per start) that the log records, including the current run.</summary>
     public LogRuns Runs => _syncState.Runs;
 
     /// <summary>
@@ -248,7 +251,7 @@ public sealed class Shard
     public long AdvertisedOffset => IsLogSafe(_syncState.RunsEndOffset) ? SafeOffset : 0;
 
     /// <summary>
-    /// The log found at startup is not trusted as proof that any replica is in sync. Any thread may read it.
+    /// True if the log found at startup is not trusted as proof that any replica is in sync. Any thread may read it.
     /// </summary>
     public bool IsLogSuspect => Volatile.Read(ref _isLogSuspect);
 
@@ -376,7 +379,7 @@ public sealed class Shard
 
     internal IBackgroundCommands Background { get; }
 
-    /// <summary>Replies wait until the log is synced, and not only until it is written.</summary>
+    /// <summary>Whether replies wait until the log is synced, and not only until it is written.</summary>
     internal bool WaitsForSync => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
 
     internal ReplacedRequests ReplacedRequests { get; }
@@ -410,7 +413,7 @@ public sealed class Shard
     /// <summary>The keyspace notifications that are enabled, as of the start of the turn.</summary>
     internal KeyEventKinds WantedEvents { get; private set; }
 
-    /// <summary>Counts turns.</summary>
+    /// <summary>The sequence number of the current turn.</summary>
     internal ulong Turn { get; private set; }
 
     public void BeginTurn(Instant now, Outbox outbox)
@@ -653,7 +656,10 @@ public sealed class Shard
     /// <summary>Whether the replica is not in sync, but has caught up within its data center.</summary>
     internal bool IsLocallyInSync(int partition) => _syncState.LocalFlags[partition];
 
-    /// <summary>Whether the replica counts toward a local consistency level, or toward any other.</summary>
+    /// <summary>
+    /// Whether the replica counts toward a consistency level. For a level that is local to a data center, being in sync
+    /// within that data center is enough.
+    /// </summary>
     internal bool CanServe(int partition, bool isLocal) =>
         IsInSync(partition) || (isLocal && IsLocallyInSync(partition));
 
@@ -668,6 +674,7 @@ public sealed class Shard
         Emit(new NodeEvent(NodeEventKind.LocalSyncChanged, partition, Count: isInSync ? 1 : 0));
     }
 
+    /// <summary>Whether this existing replica must catch up because the partition's replicas are changing.</summary>
     internal bool IsBehind(int partition) => _behind[partition];
 
     internal void SetBehind(int partition, bool behind) => Volatile.Write(ref _behind[partition], behind);
@@ -710,7 +717,7 @@ public sealed class Shard
         NoteDamage(key.Partition, Rows.ApplyReplicated(key, delta, finished, Outbox));
 
     /// <summary>
-    /// Like <see cref="Apply"/>, for a row that an exchange has fetched; see <see cref="PromisedRows"/>.
+    /// Like <see cref="Apply"/>, for a row that a repair exchange has fetched; see <see cref="PromisedRows"/>.
     /// </summary>
     internal ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
         NoteDamage(key.Partition, _repair.Promised.Restore(key, fetched, doubtedBelow, finished));
@@ -723,7 +730,8 @@ public sealed class Shard
     }
 
     /// <summary>
-    /// Handles an unreadable record. If other replicas exist, this one stops counting until it has caught up with them.
+    /// Handles an unreadable record. If other replicas exist, this replica stops counting toward consistency levels
+    /// until it has caught up with them.
     /// </summary>
     internal void OnDamagedRecord(ushort partition)
     {
@@ -746,8 +754,8 @@ public sealed class Shard
     }
 
     /// <summary>
-    /// The log is older than peers have seen it (<see cref="LogPositions"/>), so acknowledged writes may be missing, as
-    /// after a power loss.
+    /// Marks the replicas as catching up, because the log ends before a position that peers have seen
+    /// (<see cref="LogPositions"/>). Acknowledged writes may be missing, as after a power loss.
     /// </summary>
     private void MarkLogSuspect()
     {
@@ -786,7 +794,9 @@ public sealed class Shard
 
     internal void Emit(in NodeEvent happened) => Outbox.Events.Add(happened);
 
-    /// <summary>This shard or another node has no memory or disk space left, so writes may be refused.</summary>
+    /// <summary>
+    /// Whether this shard or another node is out of memory or disk space, so that writes may be refused.
+    /// </summary>
     internal bool IsStorageFull() => View.HasFullPeer || Chunks.Shortage is not null;
 
     /// <summary>Whether a node is in another data center than this one.</summary>
@@ -803,7 +813,7 @@ public sealed class Shard
         }
     }
 
-    /// <summary>Notifies everything that waits for a node that it will not answer.</summary>
+    /// <summary>Notifies all components that a node is down, so that they stop waiting for its answers.</summary>
     internal void OnPeerDown(ushort node)
     {
         RemoteWrites.OnPeerDown(node);
@@ -826,10 +836,17 @@ public sealed class Shard
     }
 
     /// <summary>Reports to the simulator's checkers that a write has met its consistency level.</summary>
-    internal void TraceLevelMet(Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default, long ageMicros = 0)
+    internal void TraceLevelMet(
+        Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default,
+        long ageMicros = 0)
     {
         if (Options.TracesPromises && request.Kind != CommandKind.Read)
-            Emit(new NodeEvent(NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required, Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch) { AgeMicros = ageMicros });
+            Emit(new NodeEvent(
+                NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required,
+                Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch)
+            {
+                AgeMicros = ageMicros
+            });
     }
 
     /// <summary>Emits an event for an unreadable record.</summary>

@@ -6,12 +6,12 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 public sealed class SyncTime
 {
-    /// <summary>The last so many syncs make most of the mean.</summary>
+    /// <summary>The smoothing factor: each sync moves the mean by 1 / Weight of its difference from the mean.</summary>
     private const int Weight = 4;
 
     private long _meanMicros;
 
-    /// <summary>0 while replies have not waited for any.</summary>
+    /// <summary>The mean duration, or 0 if no reply has waited for a sync yet.</summary>
     public long MeanMicros => Volatile.Read(ref _meanMicros);
 
     public void Add(long micros) => Volatile.Write(ref _meanMicros, Math.Max(1, _meanMicros + (micros - _meanMicros) / Weight));

@@ -3,8 +3,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// Answers a request on the next tick, or on the first tick after a given delay. Command plans use it to poll for
-/// something that this node has yet to learn.
+/// Answers a request on the shard's next timer tick, or on the first tick after a given delay. Commands that run in
+/// several steps use it as a sleep when they poll for state that has not reached this node yet.
 /// </summary>
 internal sealed class TickOperation(Shard shard, Request request) : Operation(shard)
 {

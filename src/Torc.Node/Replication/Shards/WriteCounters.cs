@@ -7,8 +7,8 @@ using Torc.Node.Replication.Operations;
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// Counts the routes that a shard's writes have taken, and the outcomes of its write batches, since the start. Only the
-/// shard's own turns write the counts, so a plain addition is enough. Any thread may read them.
+/// Counts the routes (protocols) that a shard's writes have taken, and the outcomes of its write batches, since the
+/// start. The counts are written only under the shard's lock, so a plain addition is enough. Any thread may read them.
 /// </summary>
 public sealed class WriteCounters
 {
@@ -18,7 +18,8 @@ public sealed class WriteCounters
     private const int RoundsMax = 2;
 
     private readonly long[] _routes = new long[Enum.GetValues<WriteRoute>().Length];
-    private readonly long[] _commits = new long[2 * RoundsMax]; // of writing batches, and then of read-only ones
+    // By number of round trips: first for batches that write, then for read-only batches.
+    private readonly long[] _commits = new long[2 * RoundsMax];
     private readonly long[] _aborts = new long[Enum.GetValues<BatchOutcome>().Length];
     private readonly long[] _groupSizes = new long[GroupSizeBuckets];
     private readonly long[] _settlements = new long[Enum.GetValues<SettlementResult>().Length];
@@ -39,10 +40,13 @@ public sealed class WriteCounters
 
     public long GroupedTransactions => _routes[(int)WriteRoute.Group];
 
-    /// <summary>The holds on keys that were granted to transactions.</summary>
+    /// <summary>The number of holds (reservations of a key) that were granted to transactions.</summary>
     public long Holds { get; private set; }
 
-    /// <summary>The envelopes that were sent to the homes of busy keys.</summary>
+    /// <summary>
+    /// The number of envelopes sent. An envelope carries transactions to their home, the shard that runs all
+    /// transactions on a set of busy keys.
+    /// </summary>
     public long EnvelopesSent { get; private set; }
 
     /// <summary>The sent envelopes that their home returned without running any of their transactions.</summary>
@@ -80,7 +84,10 @@ public sealed class WriteCounters
             _routes[(int)route]++;
     }
 
-    /// <summary>For the routes that end in a session. Those must not also be counted in a turn.</summary>
+    /// <summary>
+    /// Counts writes from a client session, outside the shard's lock. The same route must not also be counted under the
+    /// lock, where additions are not atomic.
+    /// </summary>
     internal void CountFromSession(WriteRoute route, int writes = 1) =>
         Interlocked.Add(ref _routes[(int)route], writes);
 

@@ -9,45 +9,68 @@ internal enum WriteRoute
     /// <summary>A single-key write on the key's only replica.</summary>
     OnlyReplica,
 
-    /// <summary><see cref="Operations.WriteOperation"/>.</summary>
+    /// <summary>A write that does not depend on the old value (<see cref="Operations.WriteOperation"/>).</summary>
     Plain,
 
-    /// <summary><see cref="Operations.ReadModifyWrite.SupersededWriteOperation"/>.</summary>
+    /// <summary>
+    /// A plain write that was retried because a replica had a newer version
+    /// (<see cref="Operations.ReadModifyWrite.SupersededWriteOperation"/>).
+    /// </summary>
     Superseded,
 
-    /// <summary><see cref="Operations.OneRound.OneRoundOperation"/>.</summary>
+    /// <summary>An atomic update in one round trip (<see cref="Operations.OneRound.OneRoundOperation"/>).</summary>
     OneRound,
 
-    /// <summary><see cref="Operations.ReadModifyWrite.ReadModifyWriteOperation"/>, with its quorum read.</summary>
+    /// <summary>
+    /// An atomic update with a quorum read and then a write
+    /// (<see cref="Operations.ReadModifyWrite.ReadModifyWriteOperation"/>).
+    /// </summary>
     TwoRounds,
 
-    /// <summary>The same without the read (<see cref="Operations.ReadModifyWrite.LastWriter"/>).</summary>
+    /// <summary>
+    /// An atomic update that skips the quorum read, because this node wrote the key last
+    /// (<see cref="Operations.ReadModifyWrite.LastWriter"/>).
+    /// </summary>
     LastWriter,
 
-    /// <summary><see cref="Operations.ReadModifyWrite.BatchedUpdates"/>.</summary>
+    /// <summary>
+    /// An update that shares the write of an earlier update of the key
+    /// (<see cref="Operations.ReadModifyWrite.BatchedUpdates"/>).
+    /// </summary>
     Batched,
 
-    /// <summary><see cref="Operations.LocalUpdateOperation"/>.</summary>
+    /// <summary>
+    /// A quorum read and a write without Paxos, as used within one data center
+    /// (<see cref="Operations.LocalUpdateOperation"/>).
+    /// </summary>
     LocalUpdate,
 
     /// <summary>Merged into another write of a hot key (<see cref="HotKeys.Coalescing.CoalescedWrites"/>).</summary>
     Coalesced,
 
-    /// <summary>A transaction on the only replica of its keys (<see cref="Transactions.TurnLog"/>).</summary>
+    /// <summary>
+    /// A transaction that ran and committed in one step, on the only replica of its keys
+    /// (<see cref="Transactions.TurnLog"/>).
+    /// </summary>
     SingleTurn,
 
-    /// <summary><see cref="Transactions.TransactionGroups"/>.</summary>
+    /// <summary>An optimistic transaction in a group commit (<see cref="Transactions.TransactionGroups"/>).</summary>
     Group,
 
-    /// <summary>A transaction that held its keys before it ran.</summary>
+    /// <summary>A pessimistic transaction, which held (reserved) its keys before it ran.</summary>
     Holds,
 
-    /// <summary>The same below cluster level 7, where each partition commits separately.</summary>
+    /// <summary>
+    /// A pessimistic transaction below cluster level (feature version) 7, where each partition commits separately.
+    /// </summary>
     Legacy,
 
     /// <summary>A single-key write that was sent to another coordinator, which counts it under its own route.</summary>
     Forwarded,
 
-    /// <summary>A transaction that another node ran for this one, and counted under its own route.</summary>
+    /// <summary>
+    /// A transaction that was sent to the node that runs all transactions on its keys (their home). That node counts it
+    /// under its own route.
+    /// </summary>
     Home,
 }

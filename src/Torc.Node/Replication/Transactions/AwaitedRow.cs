@@ -5,11 +5,14 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// What a blocked client waits for: a row of a given type, in another version than the one that it has seen. It is part
-/// of the lock request (<see cref="Operations.LockOperation"/>).
+/// The condition that a client blocked in a command such as BLPOP waits for: a row of a given type, whose version
+/// differs from the one that the client has seen. It is part of the request that reserves the key
+/// (<see cref="Operations.LockOperation"/>).
 /// </summary>
 /// <param name="Kind">The awaited type, or None if the client does not block.</param>
-/// <param name="Seen">The version that had nothing for the client, or none if the key did not exist.</param>
+/// <param name="Seen">
+/// The version of the row in which the client found nothing to return, or None if the key did not exist.
+/// </param>
 /// <param name="SinceMs">
 /// When the wait began, in Unix milliseconds, so that any coordinator serves clients in order.
 /// </param>

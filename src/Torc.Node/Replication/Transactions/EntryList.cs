@@ -5,7 +5,8 @@ using Torc.Node.Replication.Commits;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// The encoding of new rows in <see cref="TurnLog"/>. A patch is preceded by an empty blob and its base version.
+/// The encoding of a transaction's new rows in <see cref="TurnLog"/>. An entry may have a patch of an existing row in
+/// place of a full row. The patch is preceded by an empty blob and the version that it applies to.
 /// <code>
 /// node u16 | number u64 | count u32 | keyspace u8, version 16, key blob, row blob | ...
 /// </code>
@@ -14,7 +15,7 @@ internal static class EntryList
 {
     private const int EntryBytesMin = 25, PatchBaseBytes = 20;
 
-    /// <summary>The most that <see cref="WriteEntry"/> writes.</summary>
+    /// <summary>The maximum number of bytes that <see cref="WriteEntry"/> writes.</summary>
     public static int BytesOfEntry(int keyBytes, int rowBytes) => EntryBytesMin + PatchBaseBytes + keyBytes + rowBytes;
 
     public static void WriteHead(ByteWriter to, RequestId name, int entries)

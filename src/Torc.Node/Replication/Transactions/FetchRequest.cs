@@ -9,8 +9,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// A request for a copy (<see cref="FetchedRows"/>) at the shard that stores the row. It waits until the key is free
-/// and its row is in memory.
+/// Serves another shard's request for a copy of a row (<see cref="FetchedRows"/>), at the shard that stores the row.
+/// The request waits until the key is neither locked nor claimed by an older transaction, and its row is in memory. A
+/// large row is sent as an update to the requester's cached copy, which is called a mirror.
 /// </summary>
 internal sealed class FetchRequest(
     Shard shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted) : IResumable
@@ -51,8 +52,9 @@ internal sealed class FetchRequest(
     }
 
     /// <summary>
-    /// Writes the reply for a shard that holds this shard's lock. That is no turn, so it can have no effects, and
-    /// writes nothing if the request would have to wait.
+    /// Writes the reply directly for another shard of this node, which has taken this shard's lock. The call is outside
+    /// a turn (the shard's normal processing of inputs), so it must have no side effects. It writes nothing if the
+    /// request would have to wait.
     /// </summary>
     public void AnswerBetweenTurns(ByteWriter reply)
     {
@@ -67,7 +69,10 @@ internal sealed class FetchRequest(
         : mirror is not null && MayMirror(row) ? FetchState.Mirrored
         : FetchState.TooLarge;
 
-    /// <summary>A large outbox is copied too, because the relay needs all of it, and needs it only once.</summary>
+    /// <summary>
+    /// Whether the row is small enough to copy. The row with a change feed's pending entries (its outbox) has a higher
+    /// limit, because the feed's relay needs the entire row, and needs it only once.
+    /// </summary>
     private static bool MayCopy(in RecordKey key, in RowView row) => key.Keyspace == FeedKeys.OutboxKeyspace
         ? !row.IsChunked && row.Length <= 2 * FeedEntry.OutboxBytesMax
         : row.Large is null && row.Length <= RowBytesMax;

@@ -16,12 +16,14 @@ internal enum FetchState : byte
     Requested = 0,
     Ready = 1,
 
-    /// <summary>The key is locked or claimed. Another reply follows when it is free.</summary>
+    /// <summary>The key is locked, or claimed by an older transaction. Another reply follows when it is free.</summary>
     Busy = 2,
     TooLarge = 3,
     Unavailable = 4,
 
-    /// <summary>Only in a reply, which updates the key's mirror. The row is then ready.</summary>
+    /// <summary>
+    /// Used only in a reply that updates the key's mirror (a cached copy of a large row). The row is then ready.
+    /// </summary>
     Mirrored = 5,
 
     /// <summary>A batch that was built on the copy is being committed.</summary>
@@ -44,7 +46,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     /// <summary>When the row was last requested; null until the first request.</summary>
     public long? RequestedMicros { get; set; }
 
-    /// <summary>The priority of the first request, or of the latest one that was not a read's.</summary>
+    /// <summary>The priority of the first request, or of the latest request that did not come from a read.</summary>
     public Version Priority { get; set; }
 
     public bool WasAskedByRead { get; set; }
@@ -88,27 +90,35 @@ internal sealed class FetchedRows(Shard shard)
 
     private const int CountMax = 16_384, RetainedBytesMax = 64 << 10;
 
-    /// <summary>The copies of all shards may take this part of the <see cref="TransactionMemory"/>.</summary>
+    /// <summary>
+    /// The copies of all shards may use the <see cref="TransactionMemory"/> limit divided by this number.
+    /// </summary>
     private const int MemoryOneIn = 16;
 
-    /// <summary>The weight of one copy in the average size, and the part of that average that a tick forgets.</summary>
+    /// <summary>
+    /// A new copy has a weight of 1 / SampleDivisor in the average size, and each tick reduces that average by 1 /
+    /// DecayDivisor.
+    /// </summary>
     private const int SampleOneIn = 16, ForgottenOneIn = 64;
 
     private readonly Dictionary<ulong, FetchedRow> _byKey = [];
     private readonly List<FetchedRow> _direct = [];
     private readonly ByteWriter _directReply = new();
-    private long _averageBytes; // of recent copies
+    private long _averageBytes; // moving average of the size of recent copies
 
     public RowMirrors Mirrors { get; } = new(shard);
 
-    /// <summary>Transactions that need further copies run on holds, which reserve memory for their values.</summary>
+    /// <summary>
+    /// Whether the copies have used up their memory. Transactions that need more copies then fall back to holding their
+    /// keys pessimistically, which reserves memory for the values.
+    /// </summary>
     private bool IsMemoryFull =>
         _byKey.Count * _averageBytes > shard.Node.TransactionMemory.BytesMax / MemoryOneIn / shard.Node.Shards.Count;
 
     public bool IsOnThisNode(ushort partition) =>
         shard.Node.IsCompleteHere(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
 
-    /// <summary>Whether the copy has been requested, and its reply will be taken.</summary>
+    /// <summary>Whether the copy has been requested, and the reply is still wanted.</summary>
     public bool IsAwaited(FetchedRow row) =>
         row.State == FetchState.Requested && _byKey.GetValueOrDefault(row.GateKey) == row;
 
@@ -139,7 +149,9 @@ internal sealed class FetchedRows(Shard shard)
         _direct.Clear();
     }
 
-    /// <summary>Hands those copies to a caller that needs them in a later turn, and has to drop them.</summary>
+    /// <summary>
+    /// Hands the copies of this node's rows to a caller that still needs them later. The caller must drop them.
+    /// </summary>
     public void KeepDirectCopies(List<FetchedRow> kept)
     {
         foreach (FetchedRow row in _direct)
@@ -149,8 +161,9 @@ internal sealed class FetchedRows(Shard shard)
     }
 
     /// <summary>
-    /// Asks a replica for the row, unless that was done recently. If the key was busy, a read or older work asks again,
-    /// because the same claims may not be in its way. Returns true for the first request.
+    /// Asks a replica for the row, unless that was done recently. If the key was busy, a read or an older transaction
+    /// asks again immediately, because the claims that blocked the earlier request may not block it. Returns true for
+    /// the first request.
     /// </summary>
     public bool Request(FetchedRow row, Version priority)
     {
@@ -185,7 +198,8 @@ internal sealed class FetchedRows(Shard shard)
     }
 
     /// <summary>
-    /// Makes other transactions wait until <see cref="Release"/>, after which the copies are outdated.
+    /// Marks the copies of a batch's keys as in use. Other transactions wait until <see cref="Release"/>, after which
+    /// the copies are outdated.
     /// </summary>
     public void Use(BatchKey[] keys)
     {
@@ -202,7 +216,7 @@ internal sealed class FetchedRows(Shard shard)
     /// <summary>Drops a copy that its transaction has not used, before it gets outdated.</summary>
     public void Drop(FetchedRow row) => shard.Locks.HasReleased |= TryRemove(row);
 
-    /// <summary>Drops the entries that nobody went on to request.</summary>
+    /// <summary>Decays the average size, and drops the entries that were added but never requested.</summary>
     public void OnTick()
     {
         Mirrors.OnTick();
@@ -237,8 +251,8 @@ internal sealed class FetchedRows(Shard shard)
         row.State != FetchState.InUse && _byKey.GetValueOrDefault(row.GateKey) == row && _byKey.Remove(row.GateKey);
 
     /// <summary>
-    /// Copies a row from another shard of this node, if that shard is between two turns. No shard waits for another,
-    /// so they cannot deadlock.
+    /// Copies a row from another shard of this node, if that shard's lock is free. No shard waits for another, so they
+    /// cannot deadlock.
     /// </summary>
     private void ReadDirectly(FetchedRow row, Version priority)
     {

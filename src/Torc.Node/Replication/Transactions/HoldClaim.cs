@@ -6,14 +6,15 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// The claim of a <see cref="LockOperation"/>. A hold keeps out only what passes through the key's coordinator, so
-/// under contention it also claims the key, to stop optimistic transactions and plain writes on the other replicas.
+/// The claim of a <see cref="LockOperation"/>. A hold reserves a key for a transaction, but blocks only the requests
+/// that pass through the key's coordinator. Under contention it therefore also claims the key, which makes newer
+/// optimistic transactions and plain writes on the other replicas wait.
 /// </summary>
 internal sealed class HoldClaim(Shard shard)
 {
     /// <summary>
-    /// Flags in the low bits of a lock ID: the transaction was aborted before, it holds other keys, or it has asked for
-    /// another key just before this one.
+    /// Flags in the low bits of a hold ID. In order, they mean that the transaction was aborted before, that it holds
+    /// other keys, and that it has asked for another key just before this one.
     /// </summary>
     public const ulong IsRetry = 1, HoldsOthers = 2, AsksForOthers = 4, Flags = IsRetry | HoldsOthers | AsksForOthers;
 

@@ -1,8 +1,8 @@
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// The new state of one key after a transaction that ran within a single turn of its shard. <see cref="TurnLog"/>
-/// writes it.
+/// The new state of one key after a transaction that ran and committed within a single turn of its shard, that is,
+/// without releasing the shard's lock. <see cref="TurnLog"/> writes it.
 /// </summary>
 internal interface ITurnRow
 {
@@ -12,16 +12,16 @@ internal interface ITurnRow
 
     ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>Of the row that it is to have.</summary>
+    /// <summary>The timestamp of the new row.</summary>
     Version Stamp { get; }
 
     /// <summary>The size of the new row, or of its patch.</summary>
     int Bytes { get; }
 
-    /// <summary>The change is a patch for a large row.</summary>
+    /// <summary>Whether the write is a patch to a large row, and not a full row.</summary>
     bool IsPatch { get; }
 
-    /// <summary>What the row takes more than the one before, about.</summary>
+    /// <summary>The approximate number of bytes by which the row grows.</summary>
     int BytesMore { get; }
 
     LockedValue ValueAt(long wallMs);

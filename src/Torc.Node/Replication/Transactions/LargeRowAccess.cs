@@ -5,17 +5,19 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// Decides what becomes of a transaction that needs large rows of other shards. It moves to one of them, and the
-/// others are mirrored there (<see cref="RowMirrors"/>): at once if the keys are busy, and otherwise when holds have
-/// cost more than a mirror would.
+/// Decides how to run a transaction that needs large rows of other shards. The transaction moves to one of those
+/// shards, its home, which keeps cached copies of the other rows (<see cref="RowMirrors"/>). These mirrors are created
+/// immediately if the keys are busy. Otherwise the transaction falls back to holds (pessimistic reservations of its
+/// keys), until those have cost more than a mirror would.
 /// </summary>
 internal sealed class LargeRowAccess(Shard shard, Workspace workspace, FetchedRows fetched)
 {
     private (Version Priority, Version At, List<ClaimedKey> Keys) _previous = (default, default, []);
 
     /// <summary>
-    /// Handles the <see cref="Workspace.LargeRows"/> of a series' next transaction. Returns true if it can wait for
-    /// mirrors on this shard. Otherwise it must end here, and has either been rerouted or needs holds.
+    /// Handles the <see cref="Workspace.LargeRows"/> of the next transaction in a series (one connection's pipelined
+    /// transactions). Returns true if it can wait for mirrors on this shard. Otherwise it cannot run here, and has
+    /// either been rerouted or needs holds.
     /// </summary>
     public bool TryMirror(WaitingSeries waiter)
     {
@@ -51,8 +53,8 @@ internal sealed class LargeRowAccess(Shard shard, Workspace workspace, FetchedRo
     }
 
     /// <summary>
-    /// Keys are busy if two series need them at the same time. Those would meet no conflict here, because both would
-    /// take holds, and a burst of them would wait in line there.
+    /// Reports keys as busy if two series need them at the same time. Commit conflicts would not reveal this
+    /// contention, because both series would take holds, and a burst of transactions would just queue for those.
     /// </summary>
     private void DetectContention(WaitingSeries waiter, List<ClaimedKey> keys)
     {

@@ -10,34 +10,40 @@ namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// The internal commands that a transaction or script sends to the coordinators of its keys
-/// (<see cref="Operations.LockOperation"/>). Each key is locked while the transaction runs, so that no other command
-/// reads or writes it. A lock is identified by a number, and ends with the commit, a release, the failure of its node,
+/// (<see cref="Operations.LockOperation"/>). Each key is held while the transaction runs, which makes other commands on
+/// it queue at its coordinator. A hold has a numeric ID, and ends with the commit, a release, the failure of its node,
 /// or a timeout.
 /// </summary>
 internal static class LockCommands
 {
     /// <summary>
-    /// <c>torc.hold key hold [[now] [novalue] | awaited]</c>: waits for the key, holds it, and answers its row: length,
-    /// <see cref="LockedValue"/>, version, the version that its change will have, and whether a quorum is known to have
-    /// it. The value of a large row is a patch that changes nothing. With an <see cref="AwaitedRow"/> the key is held
-    /// when there is one, and the answer is <see cref="Nothing"/> when there was none in time. With
-    /// <see cref="NoWait"/> it is refused when another unit holds the key or waits for it.
+    /// <c>torc.hold key hold-id [[now] [novalue] | awaited]</c>: waits for the key and holds it. The reply has the
+    /// row's length, its <see cref="LockedValue"/>, its version, the version that the transaction's write will get, and
+    /// whether a quorum is known to have the row. For a large row, the value is an empty patch. With an
+    /// <see cref="AwaitedRow"/>, the key is held once a matching row exists, and the reply is <see cref="Nothing"/> on
+    /// a timeout. With <see cref="NoWait"/>, the request is refused if another transaction holds the key or waits for
+    /// it.
     /// </summary>
     public const string Lock = "torc.hold";
 
-    /// <summary><c>torc.release key hold</c>: lets a key go that stays as it is, or ends the wait for it.</summary>
+    /// <summary>
+    /// <c>torc.release key hold-id</c>: releases a key without changing it, or cancels the wait for it.
+    /// </summary>
     public const string Release = "torc.release";
 
     /// <summary>
-    /// <c>torc.extend key hold</c>: a held key stays so for as long again, and a quorum is asked whether it is as it
-    /// was. Null: others may have changed it.
+    /// <c>torc.extend key hold-id</c>: restarts the hold's timeout, and checks with a quorum that the key is unchanged.
+    /// The reply is null if another client may have changed it.
     /// </summary>
     public const string Extend = "torc.extend";
 
-    /// <summary><c>torc.logged</c>: answers when the log has all that it was given before.</summary>
+    /// <summary><c>torc.logged</c>: replies once all earlier writes are in the log.</summary>
     public const string Logged = "torc.logged";
 
-    /// <summary><c>torc.turn</c>: carries an <see cref="IShardWork"/>, and never leaves its node.</summary>
+    /// <summary>
+    /// <c>torc.turn</c>: passes an <see cref="IShardWork"/> to a shard, which runs it under its lock. It is never sent
+    /// to another node.
+    /// </summary>
     public const string Turn = "torc.turn";
 
     /// <summary>
@@ -45,15 +51,18 @@ internal static class LockCommands
     /// </summary>
     public const string Rewrite = "torc.rewrite";
 
-    /// <summary>What was awaited did not come yet.</summary>
+    /// <summary>The reply when the awaited row did not appear in time.</summary>
     public static ReadOnlySpan<byte> Nothing => "+NOTHING\r\n"u8;
 
-    /// <summary>The unit holds keys that others may wait for: it must not wait for them.</summary>
+    /// <summary>
+    /// The option that refuses instead of waiting. It prevents a deadlock when the transaction already holds keys that
+    /// others may be waiting for.
+    /// </summary>
     public static ReadOnlySpan<byte> NoWait => "now"u8;
 
     /// <summary>
-    /// From cluster level 9: the transaction will not look at the value, so the reply may have only its header
-    /// (<see cref="LockedValue.HeaderOf"/>).
+    /// The option, from cluster level 9, for a transaction that will not read the value. The reply may then have only
+    /// the value's header (<see cref="LockedValue.HeaderOf"/>).
     /// </summary>
     public static ReadOnlySpan<byte> NoValue => "novalue"u8;
 
@@ -64,21 +73,22 @@ internal static class LockCommands
         new()
         {
             Name = Lock, Arity = -3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
-            Summary = "Holds a key for a unit of commands.",
+            Summary = "Holds a key for a transaction.",
         },
         new()
         {
             Name = Release, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
-            Summary = "Lets a held key go.",
+            Summary = "Releases a held key.",
         },
         new()
         {
             Name = Extend, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
-            Summary = "Tells whether a held key is as it was, and holds it for longer.",
+            Summary = "Checks that a held key is unchanged, and extends the hold.",
         },
         new()
         {
-            Name = Turn, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Runs a unit of commands at once.",
+            Name = Turn, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Summary = "Runs a transaction directly on a shard.",
         },
         new()
         {
@@ -106,7 +116,7 @@ internal static class LockCommands
 
     public static bool IsExtend(CommandSpec spec) => ReferenceEquals(spec.Name, Extend);
 
-    /// <summary>It is about a key that is held already, and never waits for it.</summary>
+    /// <summary>Whether the command applies to a key that is already held, and so never waits for the key.</summary>
     public static bool IsForLockedKey(CommandSpec spec) =>
         IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec);
 
@@ -115,8 +125,9 @@ internal static class LockCommands
     public static bool IsNoValue(Request request) => HasOption(request, NoValue);
 
     /// <summary>
-    /// From cluster level 9, in place of <see cref="NoValue"/>: the base in the reply must include a client's request
-    /// ID if any replica of the quorum remembers it. The option is the ID's eight bytes.
+    /// Asks the coordinator to look for a client's request ID, to detect a retry. The <see cref="RowBase"/> in the
+    /// reply must include the ID if any replica of the quorum remembers it. The option consists of the ID's eight
+    /// bytes, takes the place of <see cref="NoValue"/>, and needs cluster level 9.
     /// </summary>
     public static void AddSoughtRequest(Request hold, RequestId id)
     {
@@ -131,10 +142,9 @@ internal static class LockCommands
             ? new RequestId(RequestId.ByClient, BinaryPrimitives.ReadUInt64LittleEndian(number))
             : RequestId.None;
 
-    /// <summary>The number that names the hold.</summary>
     public static ulong LockIdOf(Request request) => NumberArgument.At(request.Arguments, LockIdAt);
 
-    /// <summary>A request for one of these commands.</summary>
+    /// <summary>Creates a request for one of these commands.</summary>
     public static Request NewRequest(PlanContext context, string command, byte keyspace, ReadOnlySpan<byte> key, ulong hold)
     {
         Request request = context.NewRequest(command);
@@ -147,8 +157,8 @@ internal static class LockCommands
     }
 
     /// <summary>
-    /// The reply to a hold. From cluster level 7 it ends with the encoded <see cref="RowBase"/>. If a feed covers the
-    /// key and it has expired, a <see cref="Feeds.CapturedChange"/> follows.
+    /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowBase"/>. If a
+    /// change feed covers the key and the key has expired, a <see cref="Feeds.CapturedChange"/> follows.
     /// </summary>
     public static void Answer(
         ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed, byte[]? rowBase,

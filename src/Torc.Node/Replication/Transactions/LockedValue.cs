@@ -18,7 +18,8 @@ namespace Torc.Node.Replication.Transactions;
 /// </remarks>
 /// <param name="kind">The value's type, or None if the key does not exist.</param>
 /// <param name="value">
-/// The entire value, or a <see cref="ValuePatch"/>. The lock of a missing key returns its <see cref="Rows.Absence"/>.
+/// The entire value, or a <see cref="ValuePatch"/>. When a transaction reads a missing key, this is the encoded
+/// <see cref="Rows.Absence"/>.
 /// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
 /// <param name="patched">The version that the patch applies to, or none if the value is not a patch.</param>
@@ -34,28 +35,38 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
 
     public Version Base { get; } = patched;
 
-    /// <summary>Its bytes are the stub of a row in parts.</summary>
+    /// <summary>Whether <see cref="Value"/> is the manifest of a large value that is stored in chunks.</summary>
     public bool IsManifest { get; private init; }
 
-    /// <summary>Of a string that a memcached client wrote.</summary>
+    /// <summary>The memcached attributes (CAS token and flags), if a memcached client wrote the string.</summary>
     public ItemAttributes Attributes { get; init; }
 
     public bool IsPatch => !Base.IsNone;
 
-    /// <summary>No value, because the key has expired. Only its expiry time tells it from a missing key.</summary>
+    /// <summary>
+    /// The value of an expired key. Only its nonzero expiry time distinguishes it from a missing key.
+    /// </summary>
     public static LockedValue Expired => new(RowKind.None, default, deadlineMs: 1);
 
     public bool IsExpired => Kind == RowKind.None && DeadlineMs != 0;
 
-    /// <summary>What a row is worth by now.</summary>
+    /// <summary>Returns a row's value at the given time, without any data that has expired.</summary>
     public static LockedValue Of(scoped in RowView row, long wallMs) =>
-        row.IsLive(wallMs) ? new LockedValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.ValueLeft(row, wallMs), row.DeadlineMs) { IsManifest = row.IsChunked, Attributes = row.Attributes } : default;
+        row.IsLive(wallMs)
+            ? new LockedValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.ValueLeft(row, wallMs), row.DeadlineMs)
+            {
+                IsManifest = row.IsChunked,
+                Attributes = row.Attributes
+            }
+            : default;
 
-    /// <summary>The same of a row whose value is a patch.</summary>
-    public static LockedValue OfPatch(scoped in RowView row, Version patched, long wallMs) => row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, row.Value, row.DeadlineMs, patched);
+    /// <summary>Like <see cref="Of"/>, for a row whose value is a patch.</summary>
+    public static LockedValue OfPatch(scoped in RowView row, Version patched, long wallMs) =>
+        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, row.Value, row.DeadlineMs, patched);
 
-    /// <summary>The same of a large row, as a patch that changes nothing.</summary>
-    public static LockedValue Unchanged(scoped in RowView row, long wallMs) => row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Keeping(row), row.DeadlineMs, row.MaxVersion);
+    /// <summary>Represents a large row as a patch that changes nothing, so that its value need not be copied.</summary>
+    public static LockedValue Unchanged(scoped in RowView row, long wallMs) =>
+        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Keeping(row), row.DeadlineMs, row.MaxVersion);
 
     /// <summary>Whether <see cref="HeaderOf"/> can stand in for a row, except where its elements are read.</summary>
     public static bool HasUsableHeader(scoped in RowView row, long wallMs) =>
@@ -78,15 +89,19 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     }
 
     /// <summary>
-    /// Whether a patch is for this row. One that has expired is deleted under the version that it has.
+    /// Whether this patch applies to the row. The type is compared too, because deleting an expired row does not change
+    /// its version.
     /// </summary>
     public bool IsFor(in RowView row) => row.MaxVersion == Base && row.Kind == Kind;
 
-    /// <summary>Writes a row that holds these bytes.</summary>
+    /// <summary>Encodes a row with this value, or a tombstone if there is no value.</summary>
     public Version WriteRow(ByteWriter to, Version version) =>
-        Kind == RowKind.None ? RowWriter.Tombstone(to, version) : IsManifest ? ChunkManifest.Renew(to, Value, version, Kind, DeadlineMs) : RowWriter.Value(to, version, Kind, Value, DeadlineMs, Attributes);
+        Kind == RowKind.None
+            ? RowWriter.Tombstone(to, version)
+            : IsManifest ? ChunkManifest.Renew(to, Value, version, Kind, DeadlineMs)
+            : RowWriter.Value(to, version, Kind, Value, DeadlineMs, Attributes);
 
-    /// <summary>Makes this the value of a handler's key.</summary>
+    /// <summary>Stores this value in the key that a command handler is writing.</summary>
     public void WriteTo(ref WriteContext context)
     {
         if (IsPatch)

@@ -14,11 +14,14 @@ namespace Torc.Node.Replication.Transactions;
 /// a run issues exactly the commands that were evaluated. The row cannot change while it is held, so reads that precede
 /// the first write are evaluated only once.
 /// </remarks>
-/// <param name="rowBytes">Of the row.</param>
-/// <param name="capture">Receives the changes of the commands, if feeds cover the row.</param>
+/// <param name="rowBytes">The size of the row.</param>
+/// <param name="capture">Receives the commands' changes, if a change feed covers the row.</param>
 internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
 {
-    /// <summary>A round costs about as much as to fetch so many bytes. After more rounds than the row is worth it is fetched.</summary>
+    /// <summary>
+    /// A round trip costs about as much as fetching BytesPerRound bytes. Once the rounds have cost more than fetching
+    /// the row would, the row is fetched instead.
+    /// </summary>
     private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
 
     private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind, byte[]? Captured)
@@ -41,13 +44,13 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// <summary>The last round has asked for the whole row, because no more rounds were allowed.</summary>
     public bool IsOutOfRounds => _rounds > RoundsAllowed;
 
-    /// <summary>This run has had just the commands that were tried last, or none.</summary>
+    /// <summary>Whether this run has issued either no commands, or exactly those that were evaluated last.</summary>
     public bool AreKnown => _next == 0 || (_next == _tried && !IsIncomplete);
 
-    /// <summary>This run has had a command whose reply is not known.</summary>
+    /// <summary>Whether this run has issued a command whose reply is not known yet.</summary>
     public bool IsIncomplete => _next > _answers.Count;
 
-    /// <summary>This run has had no command yet.</summary>
+    /// <summary>Whether this run has issued no command yet.</summary>
     public bool IsUnused => _next == 0;
 
     public bool WereTried => _rounds > 0;
@@ -63,21 +66,26 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
             ? ReplyReader.ErrorText(reply)
             : default;
 
-    /// <summary>Of the key after the commands of this run so far; null before the first.</summary>
+    /// <summary>
+    /// The key's type after this run's commands so far, or null if there were none or a reply is unknown.
+    /// </summary>
     public RowKind? Kind => _next == 0 || IsIncomplete ? null : _answers[_next - 1].Kind;
 
-    /// <summary>The commands of this run change the key, to <see cref="Value"/>.</summary>
+    /// <summary>Whether this run's commands change the key. The result is <see cref="Value"/>.</summary>
     public bool Change => _changes && _next > 0;
 
     public LockedValue Value => LockedValue.Read(_head, _value);
 
     public void BeginRun() => _next = 0;
 
-    /// <summary>The next command of the run. False: its reply is not known.</summary>
+    /// <summary>
+    /// Records the run's next command, and writes its reply. Returns false if the reply is not known yet.
+    /// </summary>
     public bool TryAnswer(Request request, ByteWriter reply, out KeyEventList events)
     {
         using var command = new ByteWriter();
-        ForwardMessage.WriteBody(command, operation: (ulong)_next, request); // the number tells the draws of SPOP apart
+        // The index makes repeated commands such as SPOP choose different random elements.
+        ForwardMessage.WriteBody(command, operation: (ulong)_next, request);
         if (_next == _commands.Count || !command.Written.SequenceEqual(_commands[_next]))
         {
             ForgetRest();
@@ -92,7 +100,10 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
         return !IsIncomplete;
     }
 
-    /// <summary>Adds what a <see cref="RemoteRunCommand"/> has behind the hold.</summary>
+    /// <summary>
+    /// Appends the arguments of <see cref="RemoteRunCommand"/> that follow the hold ID: the time and the commands to
+    /// evaluate.
+    /// </summary>
     public void Ask(CommandBuffer arguments, Instant now, bool forWhole)
     {
         if (++_rounds > RoundsAllowed || forWhole)
@@ -108,7 +119,10 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
             arguments.Add(command);
     }
 
-    /// <summary>The answer. False: it has the whole <see cref="Value"/> as it was read.</summary>
+    /// <summary>
+    /// Reads the coordinator's reply. Returns false if it has no command results, in which case <see cref="Value"/> is
+    /// the row's entire original value.
+    /// </summary>
     public bool Take(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);

@@ -15,17 +15,19 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// The internal command <c>torc.try key lock monotonic wall command*</c>, which runs a transaction's commands on a
-/// locked large row at its coordinator, so that the row need not be transferred. It uses the transaction's time and
-/// writes nothing. Each command is the body of a <see cref="ForwardMessage"/>.
+/// The internal command <c>torc.try key hold-id monotonic-time wall-time command*</c>, which runs a transaction's
+/// commands on a large row at its coordinator, so that the row need not be transferred. The transaction must hold (have
+/// reserved) the key. The command uses the transaction's time and writes nothing. Each command argument is the body of
+/// a <see cref="ForwardMessage"/>.
 /// </summary>
 /// <remarks>
-/// The reply has each command's reply, its events and the key's type after it, then whether the key changed, and its
-/// new <see cref="LockedValue"/>. Without commands, it has the entire value. Null means that the lock has been lost.
-/// A command that exceeds the memory for a paged value gets an error, and so do all later ones. It is not the error of
-/// the whole request, because a script that did not know the earlier replies may not issue that command after all.
-/// If feeds cover the key, one byte with their <see cref="FeedValues"/> precedes the commands, and the reply also has
-/// each command's <see cref="CapturedChange"/>s.
+/// For each command, the reply has its result, its keyspace events and the key's type afterward. Then it says whether
+/// the key changed, and gives the new <see cref="LockedValue"/>. Without commands, it has the entire value. A null
+/// reply means that the hold has been lost.
+/// A command that exceeds the memory for a paged value gets an error, and so do all later commands. The request as a
+/// whole does not fail, because a script may not issue that command again once it knows the earlier replies.
+/// If change feeds cover the key, one byte with their <see cref="FeedValues"/> precedes the commands, and the reply
+/// also has each command's <see cref="CapturedChange"/>s.
 /// </remarks>
 internal static class RemoteRunCommand
 {
@@ -40,12 +42,15 @@ internal static class RemoteRunCommand
         Kind = CommandKind.Lock,
         Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
         Keys = KeyPositions.One,
-        Summary = "Tells what commands would make of a held key.",
+        Summary = "Evaluates commands on a held key without changing it.",
     };
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    /// <summary>Returns a fault, and writes no reply, if the commands have to run again later.</summary>
+    /// <summary>
+    /// Runs the commands and writes the reply. If they must be retried, for example because a page is not in memory,
+    /// returns the page fault and writes no reply.
+    /// </summary>
     public static PageFaultException? Answer(
         Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {

@@ -3,12 +3,13 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// Delays the next group on busy keys until the clients of the last one are back, for at most half a commit's time.
+/// Delays the next group commit on busy keys until the clients of the previous group have sent their next commands, for
+/// at most half the duration of a commit.
 /// </summary>
 /// <remarks>
-/// Workers send their next command as soon as they have a reply. Without the delay, they just miss the next group, so
-/// they split into two halves that take turns, and each command waits for two commits. Clients that send at their own
-/// pace do not come back like that, and then the delay is only tried now and then.
+/// Queue workers send their next command as soon as they have a reply. Without the delay, they just miss the next
+/// group, so they split into two alternating halves, and each command waits for two commits. Clients that send at their
+/// own pace do not benefit, so if too few return in time, the delay is only tried occasionally.
 /// </remarks>
 internal sealed class ReturningClients(Shard shard)
 {
@@ -19,7 +20,10 @@ internal sealed class ReturningClients(Shard shard)
 
     public bool AreAwaited => _expected > 0;
 
-    /// <summary>A group has been committed, and so many clients of busy keys get their replies now.</summary>
+    /// <summary>
+    /// Starts a delay, if worthwhile, after a group has committed. <paramref name="clients"/> is the number of clients
+    /// of busy keys that now get their replies.
+    /// </summary>
     public void OnCommitted(int clients, long commitMicros)
     {
         int delayMs = (int)Math.Min(commitMicros / 2 / Instant.MicrosPerMs, DelayMsMax);

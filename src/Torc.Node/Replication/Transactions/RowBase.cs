@@ -10,16 +10,19 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// What a write batch needs to know about the row that a transaction read. In the reply to a hold it is
-/// <c>below 16 | digest u64 | request IDs</c>.
+/// The facts about the row that a transaction read, which its write batch validates at commit. In the reply to a hold
+/// request (which reserves and reads a key), the encoding is <c>version bound 16 | digest u64 | request IDs</c>.
 /// </summary>
-/// <param name="WriteBelow">The key's <see cref="BatchKey.Below"/> if it is written.</param>
-/// <param name="ReadBelow">The same if it is only read.</param>
-/// <param name="ReadVersion">The entry's version if the key is only read.</param>
+/// <param name="WriteBelow">
+/// The bound (<see cref="BatchKey.Below"/>) to use if the key is written. A replica's row with a lower version is not a
+/// conflict.
+/// </param>
+/// <param name="ReadBelow">The bound to use if the key is only read.</param>
+/// <param name="ReadVersion">The version of the key's batch entry if the key is only read.</param>
 /// <param name="Digest">The digest of the row.</param>
 /// <param name="RequestIds">
-/// The commands in the row that may still be retried. A new row keeps them, or a retry would run twice. The row's
-/// mark is among them if it has one (<see cref="RewriteMarks"/>).
+/// The IDs of the row's recent commands that may still be retried. The new row must keep them, or a retry would run
+/// twice. They include the marker of a rewrite that left the value unchanged, if any (<see cref="RewriteMarks"/>).
 /// </param>
 internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
@@ -28,8 +31,9 @@ internal readonly record struct RowBase(
     public bool IsPromised { get; private init; }
 
     /// <summary>
-    /// For one replica's row that no other has confirmed. A write is valid on any row that this one covers. A read
-    /// is valid only on the same row, because otherwise this one may be an incomplete write.
+    /// Creates the base for a row that was read from a single replica. A write is valid on this row and on any older
+    /// row that it supersedes. A read is valid only on an identical row, because this row could otherwise be a write
+    /// that never reached a quorum.
     /// </summary>
     public static RowBase OfUnconfirmed(Shard shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
     {
@@ -46,7 +50,9 @@ internal readonly record struct RowBase(
     /// <param name="shard">The key's coordinator.</param>
     /// <param name="key">The key.</param>
     /// <param name="row">The merged row of a quorum.</param>
-    /// <param name="promised">The version that the quorum has promised. None for a single replica.</param>
+    /// <param name="promised">
+    /// The version below which the quorum has promised to reject writes, or None for a single replica.
+    /// </param>
     public static byte[] Encode(Shard shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();

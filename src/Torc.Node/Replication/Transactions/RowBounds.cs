@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Transactions;
 /// <summary>What a replica knows about a key besides its row. It is encoded as four versions.</summary>
 /// <param name="LowerBound">A write of the key must have a higher version.</param>
 /// <param name="Watermark">The partition's tombstones up to this version may have been collected.</param>
-/// <param name="Absence">What WATCH compares if the key is missing.</param>
+/// <param name="Absence">The versions that WATCH compares if the key is missing.</param>
 internal readonly record struct RowBounds(Version LowerBound, Version Watermark, Absence Absence)
 {
     public static RowBounds Of(Shard shard, in RecordKey key, in RowView row) => new(
@@ -18,12 +18,14 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
         shard.Commits.Validation.WatermarkOf(key.Partition),
         Absence.Of(shard, key.Keyspace, key.Partition, row));
 
-    /// <summary>Whether a transaction may run on this shard's row of the key without a hold.</summary>
+    /// <summary>
+    /// Whether a transaction may run optimistically on this shard's row, without first reserving the key.
+    /// </summary>
     public static bool MayRunOn(Shard shard, in RecordKey key)
     {
         ClusterMap map = shard.View.Map!;
         ulong gateKey = Promises.GateOf(key);
-        // Without other replicas there are no promises, so only the key's queue protects running commands.
+        // A single replica makes no Paxos promises, so only the key's queue protects commands that are in progress.
         bool isInUse = shard.Gate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
             && !isInUse && !shard.Batches.BlocksPromise(gateKey, RequestId.None);

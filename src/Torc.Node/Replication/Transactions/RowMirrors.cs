@@ -6,10 +6,10 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// Private copies of large rows that other shards or nodes store. Without them, transactions on large rows of two
-/// shards, such as a job queue and its event stream, would always need holds. A mirror is copied once, and every later
-/// fetch brings only the differences from the row's <see cref="ChangeFeed"/>. It is never trusted: the batch validates
-/// it like any other copy.
+/// Cached copies (mirrors) of large rows that other shards or nodes store. Without them, transactions on large rows of
+/// two shards, such as a job queue and its event stream, would always need holds, which reserve the keys
+/// pessimistically. A mirror is copied once, and every later fetch transfers only the differences recorded in the row's
+/// <see cref="ChangeFeed"/>. A mirror may be stale, so the commit validates it like any other copy.
 /// <code>
 /// position  feed 16 | number u64
 /// update    from position | to position | digest u64 | checksum u32 | difference blobs, or the row if from is zero
@@ -23,7 +23,8 @@ internal sealed class RowMirrors(Shard shard)
     private const int TotalBytesMax = 16 << 20, FeedBytesMax = 256 << 10, CountMax = 1024, IdleMs = 10_000;
 
     /// <summary>
-    /// A run with holds costs about as much as copying this many bytes. A row is mirrored once its runs have cost more.
+    /// Running a transaction with holds costs about as much as copying this many bytes. A row is mirrored once such
+    /// fallbacks have cost more than copying it would.
     /// </summary>
     private const int BytesPerFallback = 64 << 10;
 
@@ -66,7 +67,9 @@ internal sealed class RowMirrors(Shard shard)
             TryReserve(gateKey, rowBytes);
     }
 
-    /// <summary>Makes the key's next fetch bring a mirror. Returns false if there is no room for it.</summary>
+    /// <summary>
+    /// Reserves memory so that the key's next fetch creates a mirror. Returns false if there is no room.
+    /// </summary>
     public bool TryReserve(ulong gateKey, int rowBytes)
     {
         if (FindOrAdd(gateKey) is not { } mirror || !HasRoom(mirror, rowBytes))
@@ -79,7 +82,10 @@ internal sealed class RowMirrors(Shard shard)
     public Position? PositionOf(ulong gateKey) =>
         _byKey.GetValueOrDefault(gateKey) is { ReservedBytes: > 0 } mirror ? mirror.Position : null;
 
-    /// <summary>Applies an update. Returns null, and drops the mirror, unless the result is the stored row.</summary>
+    /// <summary>
+    /// Applies an update and returns the row. Returns null, and drops the mirror, if the result does not match the
+    /// original row.
+    /// </summary>
     public LargeRow? Update(ulong gateKey, Version version, ref ByteReader update)
     {
         Position from = ReadPosition(ref update), to = ReadPosition(ref update);
@@ -148,7 +154,9 @@ internal sealed class RowMirrors(Shard shard)
     {
         public int Fallbacks { get; set; }
 
-        /// <summary>The row's length, or 0 while the key is only being counted.</summary>
+        /// <summary>
+        /// The row's length, or 0 if the row is not mirrored yet and this entry only counts fallbacks.
+        /// </summary>
         public int ReservedBytes { get; set; }
 
         public long ExpiresMicros { get; set; }

@@ -39,8 +39,9 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
     /// <summary>
-    /// Only a batch can use the turn that WATCH has claimed, or leave a tombstone for a key that was created and
-    /// deleted again. Between sites, a batch is as fast, and does not depend on a distant coordinator after a refusal.
+    /// Whether a compare-and-set may replace the write batch. Only a batch can use the priority that WATCH has claimed,
+    /// or leave a tombstone for a key that was created and deleted again. Across data centers, a batch is as fast, and
+    /// does not depend on a distant coordinator after a refusal.
     /// </summary>
     public static bool MayCommit(Shard shard, TransactionSeries series, TransactionRow row) =>
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
@@ -48,7 +49,7 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits
         && !shard.View.IsMultiSite && row.Capture is null;
 
-    /// <summary>Returns false if the row has to be committed in a batch.</summary>
+    /// <summary>Starts the compare-and-set. Returns false if the row has to be committed in a batch.</summary>
     public bool TryBegin(TransactionRow row)
     {
         Request request = FreeList<Request>.Rent();
@@ -72,7 +73,10 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
         return false;
     }
 
-    /// <summary>Any error but TIMEOUT has changed nothing. A batch then retries, and finds the right error itself.</summary>
+    /// <summary>
+    /// Reports the outcome. Any error except TIMEOUT means that nothing was written, so it counts as a conflict. The
+    /// retry then uses a batch, which reports the proper error if the problem persists.
+    /// </summary>
     public void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady)
     {
         BatchResult result = reply.StartsWith("+"u8) ? BatchResult.Committed

@@ -1,7 +1,8 @@
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// Builds one group: runs transactions on a <see cref="Workspace"/>, and remembers which of them its rows contain.
+/// Builds one group of transactions that commit together. It runs them on a <see cref="Workspace"/>, and remembers
+/// whose writes the workspace's rows contain.
 /// </summary>
 /// <remarks>
 /// There is no undo log, because a transaction rarely stops halfway. When one does, after changing a row that others
@@ -16,14 +17,17 @@ internal sealed class TransactionGroup(Workspace workspace)
 
     public int Size { get; private set; }
 
-    /// <summary>The rows of the first transaction are those with a number below this one.</summary>
+    /// <summary>The number of rows that the first transaction uses. They come first in the workspace.</summary>
     public int RowsOfFirst { get; private set; }
 
     public int SizeMax { get; set; } = int.MaxValue;
 
     public bool IsFull => _isSpoiled || Size >= SizeMax || workspace.IsFull;
 
-    /// <summary>Runs the series' next transactions. Returns what stopped it if not even the first could run.</summary>
+    /// <summary>
+    /// Runs the next transactions of a series (an ordered pipeline). Returns the obstacle if not even the first could
+    /// run.
+    /// </summary>
     public Obstacle Add(TransactionSeries series, int countMax = int.MaxValue)
     {
         int count = 0, prefetched = series.Committed + 1; // the first transaction may have to wait
@@ -42,7 +46,10 @@ internal sealed class TransactionGroup(Workspace workspace)
         return Obstacle.None;
     }
 
-    /// <summary>Completes the rows, which may drop trailing members. Returns false if the members need holds.</summary>
+    /// <summary>
+    /// Finalizes the rows for the commit, which may drop trailing members. Returns false if the members must instead
+    /// run with holds, which reserve their keys pessimistically.
+    /// </summary>
     public bool TrySeal()
     {
         workspace.MayGuess = false;
@@ -80,7 +87,8 @@ internal sealed class TransactionGroup(Workspace workspace)
             return Obstacle.None;
         }
         _isSpoiled = workspace.HasChangedSharedRow;
-        // After a wrong guess, a script may do what it would never do on the real rows.
+        // A dry run treats unfetched rows as missing keys, so a script may fail in a way that it would not on the real
+        // rows.
         Obstacle failure = workspace.IsDryRun ? Obstacle.Fetching : Obstacle.NeedsHolds;
         workspace.DiscardTransaction();
         return workspace.Obstacle is Obstacle.None or Obstacle.NeedsHolds ? failure : workspace.Obstacle;

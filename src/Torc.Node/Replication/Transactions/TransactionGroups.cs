@@ -1,12 +1,14 @@
-// Optimistic execution and group commit. At the end of a turn, the shard runs its waiting transactions on its local
-// rows, oldest first, and commits them as one write batch (BatchCommit), which also validates what they read.
-// Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger its groups get.
+// Optimistic execution and group commit. At the end of a turn (one batch of inputs), the shard runs its waiting
+// transactions on its local rows, oldest first, and commits them as one write batch (BatchCommit), which also validates
+// what they read. Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger
+// its groups get. Transactions arrive as a series, such as one connection's pipeline, and keep that order.
 //
 // Small rows of other shards and nodes are copied first (FetchedRows), and busy large rows are mirrored (RowMirrors).
 //
-// A transaction that waits or was aborted claims its keys (KeyClaims), so that nodes take turns, and gives the keys a
-// route, so that later transactions on them all run at one home (ShardHomes). After repeated aborts, or when it needs
-// something that the shard does not have, it returns to its owner, which runs it with holds.
+// A transaction that waits or was aborted claims its keys (KeyClaims), which makes newer transactions on all nodes wait
+// for it. It also gives the keys a route, so that later transactions on them all run at one shard, their home
+// (ShardHomes). After repeated aborts, or when it needs something that the shard does not have, it returns to its
+// owner, which runs it with holds (pessimistic reservations of its keys).
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -22,12 +24,14 @@ internal sealed class TransactionGroups
     private const int ImmediateRetriesMax = 5, AbortsMax = 10;
 
     /// <summary>
-    /// A transaction with so many keys would meet another conflict on each attempt, so it claims all.
+    /// A transaction with at least this many keys would conflict on a different key in each attempt, so it claims all
+    /// of its keys after the first conflict.
     /// </summary>
     private const int WideKeysMin = 64;
 
     /// <summary>
-    /// Each step in a chain of undeclared keys takes another run, and holds cope better with long chains.
+    /// The limit on runs that discover undeclared keys. Each step in a chain of such keys takes another run, and holds
+    /// cope better with long chains.
     /// </summary>
     private const int DiscoveriesMax = 4;
 
@@ -69,7 +73,10 @@ internal sealed class TransactionGroups
         _returning.OnArrived(series.BusyClients);
     }
 
-    /// <summary>Runs and commits a series at once, as far as this shard has the only replica of its keys.</summary>
+    /// <summary>
+    /// Immediately runs and commits the leading transactions of a series for whose keys this shard has the only
+    /// replica.
+    /// </summary>
     public void RunOnOnlyReplica(TransactionSeries series)
     {
         _workspace.IsOnlyReplica = true;
@@ -167,7 +174,10 @@ internal sealed class TransactionGroups
             _shard.Commits.Links.RequestTurn();
     }
 
-    /// <summary>A read may use a key that WATCH has claimed. A write that joined it would abort it again.</summary>
+    /// <summary>
+    /// Whether a series may join the group that is being formed. A write may not join a read that was aborted before:
+    /// the read may use a key that WATCH has claimed, but a batch with a write would be aborted again.
+    /// </summary>
     private bool MayJoin(WaitingSeries waiter) =>
         !(_returning.AreAwaited && waiter.Series.BusyClients > 0)
         && !waiter.AwaitsDryRunRows() && (First?.DryRun is null || First.DryRun == waiter.DryRun)
@@ -188,7 +198,8 @@ internal sealed class TransactionGroups
         bool nodeHasAllKeys = map.Nodes.Count <= map.ReplicasPerPartition;
         if (!(nodeHasAllKeys && _shard.ShardCount == 1) && MustWaitForCopies(waiter, fetchesAhead: !nodeHasAllKeys))
             return;
-        // A guess makes the whole group wait for a fetch, which pays only if its members need the same keys anyway.
+        // Guessing that an unfetched row is missing turns the group into a dry run, which must wait for the fetch. That
+        // pays off only if its members need the same keys anyway.
         _workspace.MayGuess = (First ?? waiter).Discoveries < DiscoveriesMax
             && (First is null || series.Route is not null || series.Origin is not null);
         Obstacle obstacle = _group.Add(series);
@@ -201,7 +212,7 @@ internal sealed class TransactionGroups
 
     /// <summary>
     /// Commits a series that is alone in the group so far, if it has run completely and has used one key. A series that
-    /// had to wait or was aborted uses a batch, which keeps its turn on the key.
+    /// had to wait or was aborted uses a batch, which preserves its priority on the key.
     /// </summary>
     private bool TryCommitSingleKey(WaitingSeries waiter)
     {
@@ -227,7 +238,7 @@ internal sealed class TransactionGroups
         }
     }
 
-    /// <summary>Fetches the declared keys, and waits until they have arrived.</summary>
+    /// <summary>Requests copies of the declared keys. Returns true if the series has to wait.</summary>
     /// <param name="waiter">A series.</param>
     /// <param name="fetchesAhead">Whether to include the keys of its later transactions, to save round trips.</param>
     private bool MustWaitForCopies(WaitingSeries waiter, bool fetchesAhead)
@@ -247,7 +258,9 @@ internal sealed class TransactionGroups
         return waits || _workspace.MissingRows.Exists(static row => row.State == FetchState.Requested);
     }
 
-    /// <summary>Acts on what has stopped a series' next transaction. Returns whether it requested a new copy.</summary>
+    /// <summary>
+    /// Handles the obstacle that stopped a series' next transaction. Returns whether it requested a new copy.
+    /// </summary>
     private bool Wait(WaitingSeries waiter, Obstacle obstacle)
     {
         if (obstacle == Obstacle.NeedsHolds)
@@ -260,13 +273,14 @@ internal sealed class TransactionGroups
         }
         waiter.Claim(_workspace.WantedKeys, isShared: obstacle == Obstacle.Contended);
         _shard.Homes.Routes.OnContention(_workspace.ContendedKeys, _workspace.WantedKeys);
-        // Copies would be outdated by the time that this shard has its turn.
+        // If a local key is contended, copies would be outdated by the time that the key is free.
         return !_workspace.IsContendedHere && waiter.Fetch(_workspace.MissingRows, _workspace.Priority);
     }
 
     /// <summary>
-    /// Ends a dry run. Without it, each undeclared key, such as a job's hash, would cost a run, a fetch and a batch of
-    /// its own. The claims keep later transactions from changing what the group will need.
+    /// Ends a dry run by fetching all the rows that it assumed to be missing. Without dry runs, each undeclared key,
+    /// such as a queued job's hash, would cost a run, a fetch and a batch of its own. The claims keep later
+    /// transactions from changing the rows that the group will need.
     /// </summary>
     private void FetchGuessedRows()
     {
@@ -384,7 +398,8 @@ internal sealed class TransactionGroups
     {
         List<ClaimedKey> all = ClaimsOf(keys), refused = ClaimsOf(result.Refusals.Select(static vote => vote.Key));
         members[0].Waiter.Claim(isWide ? all : refused, isShared: true);
-        // The other keys may belong to unrelated transactions, which must not pull these to their home.
+        // In a group, the other keys may belong to unrelated transactions, so they must not decide the home of the
+        // refused keys.
         _shard.Homes.Routes.OnContention(refused, others: members is [(_, 1)] ? all : []);
         foreach ((WaitingSeries waiter, _) in members)
             waiter.Series.OnConflict(result);
@@ -424,7 +439,9 @@ internal sealed class TransactionGroups
             End(waiter);
     }
 
-    /// <summary>The owner is notified later, when no draft is open.</summary>
+    /// <summary>
+    /// Ends a series. Its owner is notified later, when the workspace has no uncommitted edits of rows.
+    /// </summary>
     private void End(WaitingSeries waiter, int unknown = 0)
     {
         waiter.State = SeriesState.Ended;

@@ -43,8 +43,9 @@ public sealed class TransactionMemory
         + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
 
     /// <summary>
-    /// Returns whether the process has room for a command that allocates everything in this turn, and otherwise asks
-    /// for it. Such a command needs no reservation, because the host's next measurement includes its memory.
+    /// Returns whether the process has room for a command that allocates all its memory immediately, and otherwise asks
+    /// the host to make room. Such a command needs no reservation, because the host's next measurement includes its
+    /// memory.
     /// </summary>
     internal bool TryTakeRoom(long bytes, long nowMicros)
     {
@@ -60,7 +61,9 @@ public sealed class TransactionMemory
         return false;
     }
 
-    /// <summary>Fails if an older request is waiting, or other reservations leave too little.</summary>
+    /// <summary>
+    /// Reserves memory. Returns false if an older request is waiting, or other reservations leave too little.
+    /// </summary>
     internal bool TryReserve(long bytes, long waitsSinceMicros, long nowMicros)
     {
         if (nowMicros < _oldestWaitsUntilMicros && _oldestWaitMicros < waitsSinceMicros)
@@ -74,7 +77,9 @@ public sealed class TransactionMemory
         return fits;
     }
 
-    /// <summary>Returns whether the process has room for what is reserved, and otherwise asks for it.</summary>
+    /// <summary>
+    /// Returns whether the process has room for all reservations, and otherwise asks the host to make room.
+    /// </summary>
     internal bool PollRoom(long nowMicros)
     {
         bool hasRoom = Interlocked.Read(ref _unusedBytes) <= RoomBytes;

@@ -20,15 +20,18 @@ namespace Torc.Node.Replication.Transactions;
 /// else sees before the commit.
 /// </summary>
 /// <remarks>
-/// A large row is not copied. Within a turn of its shard, commands run on a <see cref="LargeDraft"/>, and otherwise
-/// they are sent to the row's coordinator (<see cref="RemoteCommands"/>). In both cases the result is a patch.
+/// The row is either read directly during a turn of a shard (under the shard's lock), or returned by a hold, which
+/// reserves the key at its coordinator.
+/// A large row is not copied. Within a turn of its shard, commands run on a <see cref="LargeDraft"/>, a set of edits
+/// that can be rolled back. Otherwise they are sent to the row's coordinator (<see cref="RemoteCommands"/>). In both
+/// cases the result is a patch.
 /// </remarks>
 internal sealed class TransactionRow : ITurnRow
 {
-    /// <summary>Versions within a unit only tell its own changes apart.</summary>
+    /// <summary>The lowest provisional version. Versions within a transaction only order its own writes.</summary>
     private static readonly Version First = new(1, 0);
 
-    /// <summary>Buffers that grew beyond it are given up before a row is used again.</summary>
+    /// <summary>Buffers that have grown beyond this size are freed before the object is reused.</summary>
     private const int RetainedBytesMax = 4096;
 
     /// <summary>The most keys that one transaction may use.</summary>
@@ -37,36 +40,45 @@ internal sealed class TransactionRow : ITurnRow
     private readonly ByteWriter _key = new(32);
     private ByteWriter _bytes = new(64), _delta = new(64);
     private Version _version, _change;
-    private RowKind _kind; // of the row that was read, with what follows
+    private RowKind _kind; // this field and the next three describe the row as it was read
     private byte[] _value = [];
     private long _deadlineMs;
     private ItemAttributes _attributes;
     private bool _isAgreed, _isChanged;
-    private bool _wasExpired; // when it was read
+    private bool _wasExpired; // the key had already expired when it was read
     private int _readBytes;
     private int? _changes;
     private LargeDraft? _draft;
-    private LargeRow? _fetched; // a large row that came after all, for this unit alone
-    private bool _isPatch; // the value in the bytes
-    private Version _rewritten; // by an earlier run of this transaction
+    private LargeRow? _fetched; // a large row that had to be fetched in full; private to this transaction
+    private bool _isPatch; // the value in _bytes is a patch
+    private Version _rewritten; // the version under which an earlier run of this transaction rewrote the row
 
-    /// <summary>As clients name it.</summary>
+    /// <summary>The database number that clients use.</summary>
     public byte Keyspace { get; private set; }
 
-    /// <summary>Where its keys are stored.</summary>
+    /// <summary>
+    /// The keyspace that stores the database's keys. It can differ from the database number after SWAPDB.
+    /// </summary>
     public byte Place { get; private set; }
 
     public int Partition { get; private set; }
 
-    /// <summary>Its keyspace is linearizable: what a command finds ended has to be taken out.</summary>
+    /// <summary>
+    /// Whether the database is linearizable. If so, data that a command finds expired must be removed by the commit.
+    /// </summary>
     public bool IsRegister { get; set; }
 
     public ReadOnlySpan<byte> Key => _key.Written;
 
-    /// <summary>What a write batch validates. Null below cluster level 7, and on a key's only replica.</summary>
+    /// <summary>
+    /// The state that the write batch validates. Null below cluster level 7, and on a key's only replica.
+    /// </summary>
     public RowBase? Base { get; set; }
 
-    /// <summary>Null unless feeds cover the key. For a hold, it must be set before the row arrives.</summary>
+    /// <summary>
+    /// Records the changes for change feeds, or null if none covers the key. For a hold, it must be set before the row
+    /// arrives.
+    /// </summary>
     public RowCapture? Capture { get; set; }
 
     /// <summary>The request ID and reply that the commit has to record in the row, if any.</summary>
@@ -88,49 +100,61 @@ internal sealed class TransactionRow : ITurnRow
 
     int ITurnRow.BytesMore => SpaceNeed.BytesMore(Key.Length, _bytes.Length, _readBytes);
 
-    /// <summary>Of the row as it is now.</summary>
+    /// <summary>The current size of the encoded row.</summary>
     public int Bytes => _bytes.Length;
 
-    /// <summary>Like <see cref="Bytes"/>, but the value of a hold stays in memory when a command replaces it.</summary>
+    /// <summary>
+    /// Like <see cref="Bytes"/>, but allows for the value that a hold returned, which stays in memory when a command
+    /// replaces it.
+    /// </summary>
     public int LoadedBytes => Math.Max(_bytes.Length, _value.Length);
 
     /// <summary>The length of a row that its coordinator had to load whole, even if it sent only a header.</summary>
     public int StoredBytes => IsSmall ? _readBytes : 0;
 
-    /// <summary>Of a large row that stayed with its coordinator.</summary>
+    /// <summary>The commands on a large row that stays at its coordinator, or null if the row is here.</summary>
     public RemoteCommands? Remote { get; private set; }
 
-    /// <summary>Commands go to <see cref="Remote"/>: the unit has not replaced the row.</summary>
+    /// <summary>Whether commands go to <see cref="Remote"/>. That ends when the transaction replaces the row.</summary>
     public bool IsRemote => _isPatch && Remote is not null;
 
-    /// <summary>The number of the last hold that was asked for.</summary>
+    /// <summary>The ID of the most recently requested hold.</summary>
     public ulong LockId { get; set; }
 
-    /// <summary>When that was, by the monotonic clock: the hold lasts for at least the time that it may after this.</summary>
+    /// <summary>
+    /// The monotonic time at which that hold was requested. The hold's timeout starts no earlier than this.
+    /// </summary>
     public long AskedMicros { get; set; }
 
-    /// <summary>The key's coordinator holds it for the unit, and its row is here.</summary>
+    /// <summary>
+    /// Whether the row has been read and may be used, either under a hold or within a turn of the shard.
+    /// </summary>
     public bool IsLocked { get; private set; }
 
-    /// <summary>The number of the command that ran on it last, among those of the unit.</summary>
+    /// <summary>The sequence number, within the transaction, of the last command that used this row.</summary>
     public int LastCommand { get; set; }
 
-    /// <summary>The unit has changed it. Or a write before the unit was left half done: whoever tells of the row has to write it again.</summary>
+    /// <summary>
+    /// Whether the commit must write the row. It must if the transaction changed the row or has a request ID to record,
+    /// or if an earlier write may not have reached a quorum and so has to be repeated before a reply reveals it.
+    /// </summary>
     public bool IsToBeWritten => _isChanged || !_isAgreed || NewRequest is not null;
 
-    /// <summary>The unit has flushed it since it was held.</summary>
+    /// <summary>Whether the transaction has flushed the key's database since the key was held.</summary>
     public bool IsFlushed { get; private set; }
 
     /// <summary>Whether the last command found the key, or null if that command did not look it up.</summary>
     public bool? WasFound { get; private set; }
 
     /// <summary>
-    /// A command has missed a page or lacked memory, so its reply is a placeholder, and the run has to be discarded.
+    /// Set if a command needed a page that is not in memory, or ran out of memory. Its reply is then a placeholder, and
+    /// the run has to be discarded.
     /// </summary>
     public PageFaultException? Fault { get; private set; }
 
     /// <summary>
-    /// The draft of a paged row has used so much of a command's memory that no other transaction should join.
+    /// Whether the draft of a paged row has used so much of a command's memory budget that no other transaction should
+    /// join the group.
     /// </summary>
     public bool IsDraftLarge => _draft?.Paged?.IsDraftLarge == true;
 
@@ -140,19 +164,21 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>See <see cref="BatchKey.IsAccess"/>.</summary>
     public bool IsAccessed { get; set; }
 
-    /// <summary>When it was read; none when there was no such key.</summary>
+    /// <summary>The row's version when it was read, or None if the key did not exist.</summary>
     public Version Version { get; private set; }
 
     /// <summary>Like <see cref="Version"/>, but ignores rewrites (<see cref="RewriteMarks"/>).</summary>
     public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
 
-    /// <summary>The quorum of the hold did not agree on the row, so it may be a write that will be lost.</summary>
+    /// <summary>
+    /// Whether the replicas disagreed on the row when it was held, so that it may be a write that will be lost.
+    /// </summary>
     public bool MayBeIncomplete => !_isAgreed;
 
     /// <summary>The <see cref="LastChange"/> that a script had used before it flushed the key, if any.</summary>
     public Version? UsedBeforeFlush { get; set; }
 
-    /// <summary>A row for a key; <see cref="Return"/> makes it one for another.</summary>
+    /// <summary>Takes an object from the pool for the given key. <see cref="Return"/> gives it back.</summary>
     public static TransactionRow Rent(byte keyspace, byte place, ReadOnlySpan<byte> key, int partition)
     {
         TransactionRow row = FreeList<TransactionRow>.Rent();
@@ -161,7 +187,7 @@ internal sealed class TransactionRow : ITurnRow
         return row;
     }
 
-    /// <summary>Nobody looks at it any more.</summary>
+    /// <summary>Resets the object and returns it to the pool. It must not be used afterward.</summary>
     public void Return()
     {
         _key.ClearAndKeep(RetainedBytesMax);
@@ -182,7 +208,7 @@ internal sealed class TransactionRow : ITurnRow
         FreeList<TransactionRow>.Return(this);
     }
 
-    /// <summary>What the key's coordinator answered (<see cref="LockCommands.Lock"/>).</summary>
+    /// <summary>Loads the row from the coordinator's reply to <see cref="LockCommands.Lock"/>.</summary>
     public void Take(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);
@@ -199,7 +225,7 @@ internal sealed class TransactionRow : ITurnRow
         Undo();
     }
 
-    /// <summary>What it answered to <see cref="RemoteRunCommand"/>.</summary>
+    /// <summary>Handles the coordinator's reply to <see cref="RemoteRunCommand"/>.</summary>
     public void TakeRemoteReply(ReadOnlySpan<byte> reply)
     {
         if (Remote!.Take(reply))
@@ -209,7 +235,9 @@ internal sealed class TransactionRow : ITurnRow
         _fetched = LargeRow.TryMake(Head, out LargeRow? large) ? large : null;
     }
 
-    /// <summary>The run is over, and all its commands were tried: the key is to hold what they made.</summary>
+    /// <summary>
+    /// Ends a run whose remote commands have all been evaluated, and adopts the value that they produced.
+    /// </summary>
     public void EndRun()
     {
         EndDraft();
@@ -217,7 +245,10 @@ internal sealed class TransactionRow : ITurnRow
             Replace(Remote.Value);
     }
 
-    /// <summary>The row from the only copy of the key. Nobody changes that before the turn ends, and nothing is undone: it is read again. <see cref="EndDraft"/> has to follow.</summary>
+    /// <summary>
+    /// Loads a row that cannot change before the shard's turn ends. Such a row does not support <see cref="Undo"/>, so
+    /// read it again instead. The caller must call <see cref="EndDraft"/> before the turn ends.
+    /// </summary>
     public void Read(in RowView row, bool isLive, Version change, Absence absence)
     {
         Absence = absence;
@@ -233,7 +264,10 @@ internal sealed class TransactionRow : ITurnRow
         IsLocked = _isAgreed = true;
     }
 
-    /// <summary>No more commands run in this turn. A large row is as it was, and what they made of it is a patch here.</summary>
+    /// <summary>
+    /// Converts the edits of a large row into a patch, and restores the stored row. Call it after the last command of
+    /// the turn.
+    /// </summary>
     public void EndDraft()
     {
         Check.That(Capture is not { Pending.Count: > 0 }); // or a commit would have a change without its feed entry
@@ -246,10 +280,10 @@ internal sealed class TransactionRow : ITurnRow
         (_draft, _isPatch) = (null, true);
     }
 
-    /// <summary>The key is held no more.</summary>
+    /// <summary>Records that the key is no longer held.</summary>
     public void Drop() => IsLocked = false;
 
-    /// <summary>Frees the value of a key that is not held. The next hold brings it again.</summary>
+    /// <summary>Frees the value of a key that is not held. The next hold fetches it again.</summary>
     public void FreeValue()
     {
         Check.That(!IsLocked);
@@ -260,7 +294,7 @@ internal sealed class TransactionRow : ITurnRow
         _delta.ClearAndKeep(RetainedBytesMax);
     }
 
-    /// <summary>Forgets what the unit has made of it.</summary>
+    /// <summary>Discards the transaction's changes to the row.</summary>
     public void Undo()
     {
         _isChanged = IsFlushed = false;
@@ -274,7 +308,7 @@ internal sealed class TransactionRow : ITurnRow
         _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs, _attributes);
     }
 
-    /// <summary>The unit has flushed its keyspace: nothing is there.</summary>
+    /// <summary>Empties the row, because the transaction has flushed its database.</summary>
     public void Flush()
     {
         EndDraft();
@@ -284,7 +318,7 @@ internal sealed class TransactionRow : ITurnRow
         IsFlushed = _isAgreed = true;
     }
 
-    /// <summary>Gives the key another value, or none.</summary>
+    /// <summary>Replaces the key's value, or deletes the key.</summary>
     public void Replace(in LockedValue value)
     {
         EndDraft();
@@ -293,34 +327,38 @@ internal sealed class TransactionRow : ITurnRow
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
-    /// <summary>Of a row that the unit has made a stub.</summary>
+    /// <summary>The chunk manifest if the transaction has stored the value in chunks, and otherwise null.</summary>
     public ChunkManifest? Manifest => ChunkManifest.IsStub(_bytes.Written) ? Head.Large!.Parts : null;
 
-    /// <summary>What parts are cut from: the value behind its header.</summary>
+    /// <summary>The value without its header. These are the bytes that are split into chunks.</summary>
     public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
 
-    /// <summary>One record is not all that its change takes .</summary>
+    /// <summary>Whether the write is already chunked, or is too large for one log record.</summary>
     public bool NeedsChunks(Shard limits) => ChunkManifest.IsStub(_bytes.Written) || IsBeyondRecord(limits);
 
-    /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
+    /// <summary>
+    /// Whether the log would refuse the row even in chunks. This is checked in advance, so that the transaction does
+    /// not write only some of its keys.
+    /// </summary>
     public bool IsTooLongFor(Shard limits) =>
         NeedsChunks(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsChunked && IsBeyondRecord(limits))
             || (Manifest?.Trees is null
                 && Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key)));
 
-    /// <summary>Makes the row a stub.</summary>
-    /// <param name="parts">Of its <see cref="Content"/>.</param>
+    /// <summary>Replaces the value with a chunk manifest.</summary>
+    /// <param name="parts">The chunks that contain its <see cref="Content"/>.</param>
     public void StoreIn(IReadOnlyList<ChunkId> parts)
     {
         _delta.Clear();
-        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), parts, journalBytes: 0).WriteStub(_delta, _bytes.Written[..^Content.Length], Content.Length);
+        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), parts, journalBytes: 0)
+            .WriteStub(_delta, _bytes.Written[..^Content.Length], Content.Length);
         (_bytes, _delta) = (_delta, _bytes);
     }
 
-    /// <summary>The value is here in full, and is not a draft, a patch or a chunk manifest.</summary>
+    /// <summary>Whether the value is here in full, and is not a draft, a patch or a chunk manifest.</summary>
     public bool IsSmall => _draft is null && !_isPatch && !IsManifest;
 
-    /// <summary>A command has written the row, possibly in an earlier transaction of the same group.</summary>
+    /// <summary>Whether a command has written the row, possibly in an earlier transaction of the same group.</summary>
     public bool IsChanged => _isChanged;
 
     /// <summary>What is known about a key that was missing when it was read.</summary>
@@ -364,10 +402,15 @@ internal sealed class TransactionRow : ITurnRow
         };
     }
 
-    /// <summary>A batch has rewritten the row, so a quorum has it if the next hold finds that version.</summary>
+    /// <summary>
+    /// Records that a batch has rewritten the row. If the next hold finds that version, a quorum has it.
+    /// </summary>
     public void OnRewritten() => _rewritten = _change;
 
-    /// <summary>A rewrite that drops expired data changes the key, so it gets no mark.</summary>
+    /// <summary>
+    /// Returns the request IDs for rewriting an unchanged row, plus a marker that says that the value is the same. A
+    /// rewrite that drops expired data does change the key, so it gets no marker.
+    /// </summary>
     private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)
     {
         if (Version.IsNone || Expirations.HaveCome(Head, wallMs))
@@ -380,11 +423,13 @@ internal sealed class TransactionRow : ITurnRow
 
     public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
 
-    /// <summary>Its write removes an expired value that no command has seen expire.</summary>
+    /// <summary>Whether committing the row removes an expired value whose expiry no command has reported.</summary>
     public bool RemovesExpiredAt(long wallMs) =>
         IsToBeWritten && (_wasExpired || (!_isChanged && !Version.IsNone && ValueAt(wallMs).Kind == RowKind.None));
 
-    /// <summary>The same without a patch, of a row that was fetched.</summary>
+    /// <summary>
+    /// Like <see cref="ValueAt"/>, but applies the patch to the fetched row and returns the entire value.
+    /// </summary>
     public LockedValue FullValueAt(long wallMs)
     {
         LockedValue value = ValueAt(wallMs);
@@ -395,7 +440,10 @@ internal sealed class TransactionRow : ITurnRow
         return new LockedValue(_kind, whole.Written.ToArray(), value.DeadlineMs);
     }
 
-    /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
+    /// <summary>
+    /// Runs a command on this key, and returns its keyspace notifications. A remote command that has not been evaluated
+    /// yet runs as if the key were missing.
+    /// </summary>
     public KeyEventList Run(
         Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults = default)
     {
@@ -427,7 +475,8 @@ internal sealed class TransactionRow : ITurnRow
             && (Capture is null
                 || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(limits) && !Head.IsExpired(now.WallMs)));
         if (skipsOldValue)
-            _isPatch = false; // its handler looks at no value, and what it brings would travel twice
+            // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
+            _isPatch = false;
         if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList told))
             return told;
         if (request.Kind == CommandKind.Read)
@@ -537,11 +586,16 @@ internal sealed class TransactionRow : ITurnRow
         ElementWriter.Bytes(_bytes, element);
     }
 
-    /// <summary>A commit would remove expired data from a covered key although no command has changed it.</summary>
+    /// <summary>
+    /// Whether a commit would remove expired data from a key with a change feed, although no command has changed the
+    /// key.
+    /// </summary>
     public bool HasUnreportedExpiry(long wallMs) => Capture is not null && IsToBeWritten && !_isChanged
         && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HaveCome(Head, wallMs)));
 
-    /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
+    /// <summary>
+    /// Returns the key's type when it was read, and its type now. None means that the key does not exist.
+    /// </summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
         RowKind read = !IsFlushed && (_deadlineMs == 0 || _deadlineMs > wallMs) ? _kind : RowKind.None;
@@ -554,10 +608,13 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The type of the current value.</summary>
     public RowKind Kind => _draft?.Kind ?? Head.Kind;
 
-    /// <summary>What a value of this kind begins with: at least its header. Empty when the key holds none.</summary>
+    /// <summary>
+    /// Returns the start of the value, including at least its header, or an empty span if the key is not of the given
+    /// type.
+    /// </summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
 
-    /// <summary>The row, with no more of a large value than there is here.</summary>
+    /// <summary>A view of the current row. For a large value, it has only the summary or the patch.</summary>
     private RowView Head
     {
         get

@@ -7,8 +7,10 @@ namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// Transactions that must take effect in order, such as the scripts in one connection's pipeline.
-/// <see cref="TransactionGroups"/> commits as many of them as it can, from the first on, and the owner runs the rest
-/// in another way. A transaction may run several times, and only its last run takes effect.
+/// <see cref="TransactionGroups"/> commits as many of them as it can, starting with the first, and the owner runs the
+/// rest in another way. A transaction may run several times, and only its last run takes effect.
+/// Busy keys have a home, the shard that runs all transactions on them. Other nodes send their transactions there in a
+/// message called an envelope.
 /// </summary>
 internal abstract class TransactionSeries
 {
@@ -18,34 +20,43 @@ internal abstract class TransactionSeries
     /// <summary>The number of leading transactions that are committed.</summary>
     public int Committed { get; set; }
 
-    /// <summary>The priority of the connection's claims from WATCH, or none to use the time of arrival.</summary>
+    /// <summary>
+    /// The priority with which the connection's WATCH has claimed its keys, or None to use the time of arrival.
+    /// </summary>
     public Version Priority { get; protected init; }
 
-    /// <summary>All its commands are declared read-only, so it need not wait for the claims of WATCH.</summary>
+    /// <summary>
+    /// Whether all commands are declared read-only, so that the series need not wait for keys that WATCH has claimed.
+    /// </summary>
     public bool IsReadOnly { get; protected init; }
 
-    /// <summary>The first transaction could not run on the only replica, because another one holds this key.</summary>
+    /// <summary>
+    /// The key that kept the first transaction from running on the only replica, because another transaction holds it,
+    /// or null.
+    /// </summary>
     public byte[]? HeldKey { get; set; }
 
-    /// <summary>Nobody waits for the replies any more, so retrying is pointless.</summary>
+    /// <summary>Whether the client has stopped waiting for the replies, so that retrying is pointless.</summary>
     public virtual bool IsAbandoned => false;
 
-    /// <summary>The route of its keys, if they have one.</summary>
+    /// <summary>The route to the home of the series' keys, if they have one.</summary>
     public HomeRoute? Route { get; protected set; }
 
-    /// <summary>The partition whose home should run it, or null if any shard will do.</summary>
+    /// <summary>The partition whose home should run the series, or null if any shard will do.</summary>
     public ushort? HomePartition { get; protected set; }
 
-    /// <summary>The number of connections that wait for it if its keys are busy, and otherwise 0.</summary>
+    /// <summary>The number of connections that wait for the series if its keys are busy, and otherwise 0.</summary>
     public virtual int BusyClients => Route is { IsBusy: true } ? 1 : 0;
 
     /// <summary>The request of the one local client that all of its transactions belong to, if there is one.</summary>
     public virtual Request? Client => null;
 
-    /// <summary>This shard's log is part of the quorum that has its changes, so its replies must wait for the log.</summary>
+    /// <summary>
+    /// Whether the replies must wait for this shard's log, because the local replica is part of the write quorum.
+    /// </summary>
     public bool AwaitsLog { get; set; }
 
-    /// <summary>The node that has sent it in an envelope, or null if it belongs to this node's clients.</summary>
+    /// <summary>The node that sent the series in an envelope, or null if it belongs to this node's clients.</summary>
     public virtual ushort? Origin => null;
 
     /// <summary>
@@ -56,7 +67,7 @@ internal abstract class TransactionSeries
 
     /// <summary>Writes a transaction as a <see cref="PortableCall"/>. Returns false if only this node can run it.</summary>
     /// <param name="index">The transaction.</param>
-    /// <param name="traits">The traits that follow from its place in the envelope.</param>
+    /// <param name="traits">The flags that depend on the transaction's position in the envelope.</param>
     /// <param name="withScripts">Whether to send the source text of scripts instead of their hashes.</param>
     /// <param name="to">The envelope.</param>
     public virtual bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to) => false;
@@ -65,10 +76,13 @@ internal abstract class TransactionSeries
     public virtual void TakeResult(int index, CallResult result) =>
         throw new InvariantException("a series that sends no calls got a result");
 
-    /// <summary>A key that a batch must write together with so many leading transactions, if any.</summary>
+    /// <summary>
+    /// Returns the request record that must be committed with the first <paramref name="count"/> transactions, so that
+    /// their sender can recover the results. Returns null if none is needed.
+    /// </summary>
     public virtual BatchKey? RecordOf(int count) => null;
 
-    /// <summary>A batch with some of its transactions has met a conflict.</summary>
+    /// <summary>Called when a batch with some of the series' transactions is aborted by a conflict.</summary>
     public virtual void OnConflict(BatchResult result)
     {
     }
@@ -79,7 +93,7 @@ internal abstract class TransactionSeries
     /// <summary>Prefetches for transactions after the first one, and returns the index where it stopped.</summary>
     public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
 
-    /// <summary>Runs a transaction. Returns false if it cannot finish within a turn of the shard.</summary>
+    /// <summary>Runs a transaction. Returns false if it cannot finish synchronously on this shard.</summary>
     public abstract bool TryRun(int index, Workspace workspace);
 
     /// <summary>Called once, when the series is complete or cannot continue.</summary>

@@ -1,9 +1,10 @@
-// Makes a transaction crash-atomic when it runs within one turn, on the only replica of its keys.
+// Makes a transaction crash-atomic when it runs on the only replica of its keys within one turn, that is, without
+// releasing the shard's lock.
 //
-// All changes are logged as one record, and then written key by key. A crash can cut the log anywhere: without that
-// record none of the changes exists, and with it the next start completes the missing ones. The next transaction
-// overwrites the record, so no end marker is needed. Until then, a key that the record names must leave a tombstone
-// when it is evicted, or the next start would take it for a missing write.
+// All writes are logged as one redo record, and then applied key by key. A crash can cut the log anywhere: without that
+// record none of the writes exists, and with it the next start completes the missing ones. The next transaction
+// overwrites the record, so no end marker is needed. Until then, a key in the record must leave a tombstone when it is
+// evicted, or the next start would mistake it for a missing write.
 //
 //   record  | format u8 | count u32 | partition u16, EntryList | ... |     in the local keyspace, named "turn"
 
@@ -25,14 +26,16 @@ internal sealed class TurnLog(Shard shard) : IResumable
     private const byte FormatVersion = 2;
 
     private readonly ByteWriter _record = new();
-    private readonly List<ulong> _gateKeys = []; // of the keys in the record; sorted when eviction asks
+    private readonly List<ulong> _gateKeys = []; // hashes of the keys in the record; sorted on first lookup
     private bool _isSorted, _isReading;
-    private ColdRead? _read; // brought the record from disk
-    private PreparedPart? _unfinished; // needs the record until its rows are written
+    private ColdRead? _read; // the disk read that loaded the record
+    private PreparedPart? _unfinished; // a stalled transaction, which needs the record until it is applied
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
 
-    /// <summary>False: the log takes nothing now, and nothing was changed.</summary>
+    /// <summary>
+    /// Commits the rows atomically. Returns false, without changing anything, if the log cannot accept them now.
+    /// </summary>
     public bool TryWrite(IReadOnlyList<ITurnRow> rows)
     {
         if (rows.Count == 1)
@@ -57,7 +60,9 @@ internal sealed class TurnLog(Shard shard) : IResumable
         return true;
     }
 
-    /// <summary>Locks the keys that an earlier run did not get to write, and has them written.</summary>
+    /// <summary>
+    /// Recovers at startup: locks the keys that the last transaction did not get to write, and schedules their writes.
+    /// </summary>
     public void Load(IDisk disk)
     {
         List<BatchKey> logged = ReadKeys(shard.Store, disk);
@@ -66,7 +71,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
             Finish([.. keys]);
     }
 
-    /// <summary>Whether the current record names a key, or another key with the same hash.</summary>
+    /// <summary>Whether the current record contains a key, or another key with the same hash.</summary>
     public bool Names(ulong gateKey)
     {
         if (!_isSorted)
@@ -75,11 +80,11 @@ internal sealed class TurnLog(Shard shard) : IResumable
         return _gateKeys.BinarySearch(gateKey) >= 0;
     }
 
-    /// <summary>The writes of a log's last transaction that are missing. Reads the disk synchronously.</summary>
+    /// <summary>Returns the missing writes of a log's last transaction. Reads the disk synchronously.</summary>
     public static List<BatchKey> ReadUnwritten(ShardStore store, IDisk disk, GcWatermarks watermarks) =>
         Unwritten(ReadKeys(store, disk), store, disk, watermarks);
 
-    /// <summary>Writes the record of a copied log, so that the next start completes these writes.</summary>
+    /// <summary>Adds a redo record to a copy of a log, so that the next start completes these writes.</summary>
     public static void Write(LogBuilder log, List<BatchKey> unwritten)
     {
         using var record = new ByteWriter();

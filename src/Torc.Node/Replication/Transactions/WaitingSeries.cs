@@ -14,7 +14,10 @@ internal enum SeriesState
     Ended,
 }
 
-/// <summary>A series in the queue of <see cref="TransactionGroups"/>, with its claims and its copies of rows.</summary>
+/// <summary>
+/// An ordered series of transactions in the queue of <see cref="TransactionGroups"/>, with its copies of other shards'
+/// rows and its claims on keys. A claim makes newer transactions wait, so that this series does not starve.
+/// </summary>
 internal sealed class WaitingSeries(Shard shard, TransactionSeries series)
 {
     private List<FetchedRow>? _copies;
@@ -32,14 +35,16 @@ internal sealed class WaitingSeries(Shard shard, TransactionSeries series)
 
     public int Aborts { get; set; }
 
+    /// <summary>The number of aborts because a commit took too long.</summary>
     public int SlowAborts { get; set; }
 
-    /// <summary>How often its next transaction was first in a group that needed rows which nobody had declared.</summary>
+    /// <summary>How often the next transaction was first in a group that turned out to need undeclared keys.</summary>
     public int Discoveries { get; set; }
 
     /// <summary>
-    /// The copies that are still missing after a dry run. All series of that run share the list, and form the next
-    /// group without any others, whose keys would be missing again.
+    /// The copies that are still missing after a dry run, which runs transactions only to discover their keys. All
+    /// series of that run share the stack. They form the next group by themselves, because another series would need
+    /// further copies.
     /// </summary>
     public Stack<FetchedRow>? DryRun { get; set; }
 

@@ -17,21 +17,25 @@ internal enum Obstacle
 {
     None,
 
-    /// <summary>It waits for copies of rows from other shards or nodes.</summary>
+    /// <summary>The transaction waits for copies of rows from other shards or nodes.</summary>
     Fetching,
 
-    /// <summary>Another transaction of this shard is ahead on one of its keys.</summary>
+    /// <summary>Another transaction of this shard has locked or claimed one of the keys first.</summary>
     Queued,
 
-    /// <summary>Another node, or another kind of work, is ahead on one of its keys.</summary>
+    /// <summary>Another node, or another kind of work, has locked or claimed one of the keys first.</summary>
     Contended,
 
-    /// <summary>It needs holds, for example because a key is large and on other nodes.</summary>
+    /// <summary>
+    /// The transaction must reserve its keys pessimistically with holds, for example because a key is large and on
+    /// other nodes.
+    /// </summary>
     NeedsHolds,
 }
 
 /// <summary>
-/// Drafts of a shard's rows and of fetched copies, on which a group of transactions runs within a single turn.
+/// Working copies (drafts) of a shard's rows and of rows fetched from other shards. A group of transactions runs on
+/// them within a single turn, that is, without releasing the shard's lock.
 /// </summary>
 /// <remarks>
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
@@ -42,72 +46,83 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
     private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
 
-    /// <summary>Comparing a key with so many others is faster than hashing it.</summary>
+    /// <summary>Up to this number of rows, a linear search is faster than hashing the key.</summary>
     private const int ComparedRowsMax = 4;
 
-    /// <summary>A transaction whose values exceed this part of its memory runs on holds, which reserve it.</summary>
+    /// <summary>
+    /// A transaction whose values exceed the memory limit divided by this number runs with holds, which reserve memory.
+    /// </summary>
     private const int LoadedOneIn = 8 * TransactionMemory.CopiesOfValue;
 
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
-    private readonly HashSet<ulong> _sharedKeys = []; // a reader has taken them although other batches read them too
+    private readonly HashSet<ulong> _sharedKeys = []; // keys that are read under another batch's read lock
     private TransactionRow? _placeholder, _last;
     private long _bytes;
-    private long _loadedBytes; // by the current transaction
+    private long _loadedBytes; // loaded by the current transaction
     private int _commands, _rowsBefore, _guessesBefore;
     private bool _hasAwaitedKey, _isPagedFull;
 
     public Shard Shard => shard;
 
-    /// <summary>This shard has the only replica of each key, so the group commits within the turn.</summary>
+    /// <summary>
+    /// Whether this shard has the only replica of each key, so that the group commits within the turn.
+    /// </summary>
     public bool IsOnlyReplica { get; set; }
 
-    /// <summary>It belongs to the relay of change feeds, which must not wait for its own backlog.</summary>
+    /// <summary>
+    /// Whether the workspace belongs to the relay that drains the pending entries (outboxes) of change feeds. Other
+    /// writers wait while an outbox has a backlog, but the relay must not.
+    /// </summary>
     public bool EmptiesOutboxes { get; init; }
 
     /// <summary>
-    /// A row that has not been fetched yet counts as a missing key instead of stopping its transaction, so that one run
-    /// finds many such rows. The first of them turns the group into a dry run.
+    /// If set, a row that has not been fetched yet counts as a missing key instead of stopping its transaction, so that
+    /// one run discovers many such rows. The first of them turns the group into a dry run.
     /// </summary>
     public bool MayGuess { get; set; }
 
-    /// <summary>The copies that were taken for missing keys.</summary>
+    /// <summary>The unfetched rows that were treated as missing keys.</summary>
     public List<FetchedRow> GuessedRows { get; } = [];
 
-    /// <summary>The results rest on a guess, and will be discarded.</summary>
+    /// <summary>Whether the results depend on a guess, and will be discarded.</summary>
     public bool IsDryRun => GuessedRows.Count > 0;
 
     /// <summary>Rises with each command that may have changed a row.</summary>
     public int Changes { get; private set; }
 
     /// <summary>
-    /// The current transaction is a plain command that only reads, so it can share its keys with other batches.
+    /// Whether the current transaction is a plain read command, which can share its keys with other batches.
     /// </summary>
     public bool IsReading { get; set; }
 
     /// <summary>
-    /// Between sites, scripts that only read take locks too, and must not queue behind each other. A first attempt
-    /// therefore runs in spite of such locks. If it writes the key, it is aborted within its own site.
+    /// Whether to run in spite of other batches' read locks. Across data centers, read-only scripts take locks too, and
+    /// must not queue behind each other, so a first attempt ignores those locks. If it writes the key, it is aborted
+    /// within its own data center.
     /// </summary>
     public bool IgnoresReadLocks { get; set; }
 
-    /// <summary>Only such commands have used the rows (<see cref="BatchProposal.ValidatesOnce"/>).</summary>
+    /// <summary>
+    /// Whether only plain read commands have used the rows (<see cref="BatchProposal.ValidatesOnce"/>).
+    /// </summary>
     public bool HasOnlyReads { get; private set; } = true;
 
     /// <summary>The priority of the group's oldest transaction; see <see cref="KeyClaims"/>.</summary>
     public Version Priority { get; set; }
 
-    /// <summary>What the current transaction has run into.</summary>
+    /// <summary>The most serious obstacle that the current transaction has encountered.</summary>
     public Obstacle Obstacle { get; private set; }
 
     /// <summary>The keys that the current transaction has declared, or could not get.</summary>
     public List<ClaimedKey> WantedKeys { get; } = [];
 
-    /// <summary>The current transaction has changed a row that an earlier one uses.</summary>
+    /// <summary>Whether the current transaction has changed a row that an earlier transaction uses.</summary>
     public bool HasChangedSharedRow { get; private set; }
 
     /// <summary>
-    /// No further transaction should join. Clients that block on a key are served first, as in Redis.
+    /// Whether the group should accept no more transactions. Using a key that clients are blocked on also closes the
+    /// group, so that they are served first, as in Redis.
     /// </summary>
     public bool IsFull =>
         _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey
@@ -119,13 +134,15 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>The current transaction's rows on other shards that are too large to copy.</summary>
     public List<FetchedRow> LargeRows { get; } = [];
 
-    /// <summary>The current transaction's keys on which other work is ahead.</summary>
+    /// <summary>The current transaction's keys that other work has locked or claimed first.</summary>
     public List<ClaimedKey> ContendedKeys { get; } = [];
 
-    /// <summary>Whether another node or shard is ahead on a key that this shard stores.</summary>
+    /// <summary>Whether another node or shard has locked or claimed a key that this shard stores.</summary>
     public bool IsContendedHere { get; private set; }
 
-    /// <summary>On the only replica, a key of the current transaction that another one holds, or null.</summary>
+    /// <summary>
+    /// On the only replica, a key of the current transaction that another transaction holds, or null.
+    /// </summary>
     public byte[]? HeldKey { get; private set; }
 
     public List<TransactionRow> Rows => _rows;
@@ -157,7 +174,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     }
 
     /// <summary>
-    /// Returns the key's row. After an <see cref="Obstacle"/> that is an empty row, which is not locked.
+    /// Returns the key's row. After an <see cref="Obstacle"/>, it returns an empty placeholder that is not marked as
+    /// held.
     /// </summary>
     /// <param name="keyspace">The number under which the database is stored.</param>
     /// <param name="key">The key.</param>
@@ -194,7 +212,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         return events;
     }
 
-    /// <summary>Accounts for a command that has run on a row, with so many bytes of arguments and reply.</summary>
+    /// <summary>
+    /// Counts a command toward the group's limits. <paramref name="bytes"/> is the size of its arguments and reply.
+    /// </summary>
     public void CountCommand(TransactionRow row, int bytes, bool mayHaveChanged)
     {
         row.LastCommand = ++_commands;
@@ -288,8 +308,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     }
 
     /// <summary>
-    /// A reader claims a key only against writers. Other readers would wait for its claim and claim the key in turn, so
-    /// they would never share it again.
+    /// Adds a key to those that the transaction will claim if it has to wait. A reader claims a key only if a writer is
+    /// in its way. Otherwise readers would wait for each other's claims, and would never share the key again.
     /// </summary>
     private void Want(in RecordKey key, ulong gateKey, FetchedRow? copy)
     {
@@ -300,7 +320,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     }
 
     /// <summary>
-    /// Records what is in the way of using a key, and returns its copy if this shard does not store it.
+    /// Records any obstacle to using a key, and returns the key's copy if this shard does not store it.
     /// </summary>
     private FetchedRow? Locate(in RecordKey key, ulong gateKey, bool mayGuess)
     {
@@ -354,7 +374,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
-        if (outcome == FindOutcome.Cold && !IsOnlyReplica) // a fetch from this shard waits for the disk
+        if (outcome == FindOutcome.Cold && !IsOnlyReplica) // fetch from this same shard, which waits for the disk
         {
             FetchedRow? cold = LocateCopy(key, Promises.GateOf(key), MayGuess);
             return cold is not null && Obstacle == Obstacle.None ? Draft(key, cold.View(), cold.Bounds) : null;

@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary>A node of a parsed expression. It never changes. What has a missing operand is missing too, but for comparisons and logic.</summary>
+/// <summary>
+/// An immutable node of a parsed expression. If an operand is missing, so is the result, except in comparisons, AND and
+/// OR.
+/// </summary>
 internal abstract class Expression
 {
     public abstract Value Evaluate(ReadOnlySpan<Value> row, Budget budget);
@@ -84,7 +87,10 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
         });
     }
 
-    /// <summary>Fails the row unless the value is a number, spells one, or is missing.</summary>
+    /// <summary>
+    /// Converts a number or a numeric string. Returns false for any other value, and records an error unless the value
+    /// is missing.
+    /// </summary>
     public static bool TryNumber(in Value value, Budget budget, out double number)
     {
         number = value.Number;
@@ -96,7 +102,9 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
     }
 }
 
-/// <summary>A text is compared with a number as the number that it spells. Null is less than all else.</summary>
+/// <summary>
+/// A comparison. A string that is compared with a number is converted to a number. Null is less than any other value.
+/// </summary>
 internal sealed class Comparison(Operator kind, Expression left, Expression right) : Expression
 {
     public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
@@ -128,7 +136,10 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
     });
 }
 
-/// <summary>Pays for reading the arguments, so that a function pays only for what it does beyond that.</summary>
+/// <summary>
+/// A function call. It charges the budget for reading the arguments, so a function only has to charge for additional
+/// work.
+/// </summary>
 internal sealed class Call(Function function, Expression[] arguments) : Expression
 {
     private const int FewMax = 4;

@@ -5,12 +5,15 @@ using Torc.Search.Definitions;
 namespace Torc.Search.Aggregates.Expressions;
 
 /// <summary>
-/// Reads an expression by precedence climbing. From weak to strong: <c>||</c>, <c>&amp;&amp;</c>, <c>!</c>, comparisons,
-/// <c>+ -</c>, <c>* / %</c>, <c>^</c>. A <c>$parameter</c> becomes a literal: its text is never parsed.
+/// Parses an aggregation expression by precedence climbing. From lowest to highest precedence, the operators are
+/// <c>||</c>, <c>&amp;&amp;</c>, <c>!</c>, comparisons, <c>+ -</c>, <c>* / %</c> and <c>^</c>. A <c>$parameter</c>
+/// becomes a literal, and its text is never parsed.
 /// </summary>
 internal sealed class ExpressionParser
 {
-    /// <summary>Bounds the work for a row, and the depth of evaluating it.</summary>
+    /// <summary>
+    /// Limits the size of an expression, and so the work per row and the recursion depth of evaluation.
+    /// </summary>
     private const int NodesMax = 1000;
 
     private const int DepthMax = 100;
@@ -18,11 +21,14 @@ internal sealed class ExpressionParser
     private const int ShownBytesMax = 20;
     private const int ComparisonStrength = 3, PowerStrength = 6;
 
-    /// <summary>Longer spellings stand before their beginnings.</summary>
+    /// <summary>
+    /// The binary operators. The first match wins, so an operator must come before any shorter one that is its prefix.
+    /// </summary>
     private static readonly (string Text, Operator Kind, int Strength)[] Operators =
     [
         ("||", Operator.Or, 1), ("&&", Operator.And, 2),
-        ("==", Operator.Equal, 3), ("!=", Operator.Unequal, 3), ("<=", Operator.AtMost, 3), (">=", Operator.AtLeast, 3), ("<", Operator.Less, 3), (">", Operator.Greater, 3),
+        ("==", Operator.Equal, 3), ("!=", Operator.Unequal, 3), ("<=", Operator.AtMost, 3), (">=", Operator.AtLeast, 3),
+        ("<", Operator.Less, 3), (">", Operator.Greater, 3),
         ("+", Operator.Plus, 4), ("-", Operator.Minus, 4),
         ("*", Operator.Times, 5), ("/", Operator.Divide, 5), ("%", Operator.Remainder, 5),
         ("^", Operator.Power, 6),
@@ -40,8 +46,13 @@ internal sealed class ExpressionParser
 
     private int Next => Peek(0);
 
-    /// <summary><paramref name="nodes"/> tells the work of evaluating it.</summary>
-    /// <exception cref="SearchException">It is no expression, or names what there is not.</exception>
+    /// <summary>
+    /// Parses an expression. <paramref name="nodes"/> is its number of operands, which estimates the cost of evaluating
+    /// it.
+    /// </summary>
+    /// <exception cref="SearchException">
+    /// The text has a syntax error, or an unknown property, parameter or function.
+    /// </exception>
     public static Expression Parse(byte[] text, IExpressionScope scope, out int nodes)
     {
         var parser = new ExpressionParser(text, scope);
@@ -182,7 +193,9 @@ internal sealed class ExpressionParser
         }
         if (arguments.Count < function.ArgumentsMin || arguments.Count > function.ArgumentsMax)
         {
-            string count = function.ArgumentsMin == function.ArgumentsMax ? $"{function.ArgumentsMin}" : $"between {function.ArgumentsMin} and {function.ArgumentsMax}";
+            string count = function.ArgumentsMin == function.ArgumentsMax
+                ? $"{function.ArgumentsMin}"
+                : $"between {function.ArgumentsMin} and {function.ArgumentsMax}";
             throw Mistake(start, $"Function '{function.Name}' expects {count} arguments, but got {arguments.Count}");
         }
         return function.Name switch
@@ -210,7 +223,10 @@ internal sealed class ExpressionParser
 
     private int Peek(int ahead) => _at + ahead < _text.Length ? _text[_at + ahead] : -1;
 
-    /// <summary>A backslash escapes punctuation and spaces. Before a letter it is itself.</summary>
+    /// <summary>
+    /// Whether the next byte starts an escape. A backslash escapes punctuation and spaces, but is literal before a
+    /// letter or digit.
+    /// </summary>
     private bool IsEscape() => Next == '\\' && Peek(1) >= 0 && (Peek(1) == '_' || !IsInName(Peek(1)));
 
     private static bool IsDigit(int letter) => letter is >= '0' and <= '9';

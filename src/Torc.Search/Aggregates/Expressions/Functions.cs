@@ -3,10 +3,12 @@ using Torc.Search.Indexing;
 
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary>No argument is missing.</summary>
+/// <summary>
+/// The implementation of an expression function. It is never called with a missing value as an argument.
+/// </summary>
 internal delegate Value FunctionBody(ReadOnlySpan<Value> arguments, Budget budget);
 
-/// <param name="TextsFirst">So many arguments at the front have to be texts.</param>
+/// <param name="TextsFirst">The number of leading arguments that must be strings.</param>
 internal sealed record Function(string Name, int ArgumentsMin, int ArgumentsMax, FunctionBody Body, int TextsFirst = 0);
 
 /// <summary>The functions of expressions, with RediSearch's names and results. Times are seconds since 1970, in UTC.</summary>
@@ -17,7 +19,8 @@ internal static class Functions
         OfNumber("abs", Math.Abs), OfNumber("ceil", Math.Ceiling), OfNumber("exp", Math.Exp), OfNumber("floor", Math.Floor),
         OfNumber("log", Math.Log), OfNumber("log2", Math.Log2), OfNumber("sqrt", Math.Sqrt),
 
-        // These two decide which arguments are evaluated, so the parser makes nodes of their own.
+        // These two control how their arguments are evaluated, so the parser creates special nodes and never calls
+        // these bodies.
         new("case", 3, 3, (_, _) => Value.Missing),
         new("exists", 1, 1, (_, _) => Value.Missing),
 
@@ -63,10 +66,14 @@ internal static class Functions
             arguments[0].TryOperand(out double seconds) && seconds >= 0
             && TimeText.TryTime(arguments[0], out DateTime time) ? Value.Of(body(time)) : Value.Null);
 
-    /// <summary>Metres, to the centimetre. Each place is <c>"lon,lat"</c> or two numbers.</summary>
+    /// <summary>
+    /// Returns the distance between two points in meters, rounded to centimeters. Each point is <c>"lon,lat"</c> or two
+    /// numbers.
+    /// </summary>
     private static Value GeoDistance(ReadOnlySpan<Value> arguments, Budget budget)
     {
-        if (!TryTakePlace(ref arguments, out double longitude, out double latitude) || !TryTakePlace(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
+        if (!TryTakePlace(ref arguments, out double longitude, out double latitude)
+            || !TryTakePlace(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
             return Value.Of(double.NaN);
         return Value.Of(Math.Round(Earth.Meters(longitude, latitude, toLongitude, toLatitude) * 100, MidpointRounding.AwayFromZero) / 100);
     }

@@ -1,14 +1,17 @@
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary>What the names in an expression stand for.</summary>
+/// <summary>Resolves the property and parameter names in an aggregation expression.</summary>
 internal interface IExpressionScope
 {
-    /// <summary>Whether a property that a row lacks makes its part of the expression false. Otherwise it is an error.</summary>
+    /// <summary>
+    /// Whether a row may lack a property, in which case a comparison with it is false. Otherwise a missing property is
+    /// an error.
+    /// </summary>
     bool AllowsMissing { get; }
 
-    /// <summary>Where rows hold a property; negative when they do not.</summary>
+    /// <summary>Returns the index of a property in a row, or a negative number if there is no such property.</summary>
     int SlotOf(string name);
 
-    /// <summary>A value of <c>PARAMS</c>.</summary>
+    /// <summary>Returns the value of a parameter from <c>PARAMS</c>, or null if it is not defined.</summary>
     byte[]? Parameter(string name);
 }

@@ -2,7 +2,10 @@ using Torc.Base;
 
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary>Texts are bytes here, as in RediSearch: offsets count bytes, and only letters of ASCII change their case.</summary>
+/// <summary>
+/// The string functions of aggregation expressions. As in RediSearch, offsets count bytes, and only ASCII letters
+/// change case.
+/// </summary>
 internal static class TextFunctions
 {
     private const int PiecesMax = 1024;
@@ -22,8 +25,9 @@ internal static class TextFunctions
     }
 
     /// <summary>
-    /// A negative offset counts from the end, and a negative count leaves that many bytes off the end. The exception is
-    /// a count of -1, which takes the whole rest because the manuals of both Redis and earlier releases say so.
+    /// Implements <c>substr</c>. A negative offset counts from the end, and a negative count leaves that many bytes off
+    /// the end. The exception is a count of -1, which takes the rest of the string, as documented for both Redis and
+    /// earlier releases of Torc.
     /// </summary>
     public static Value Substring(ReadOnlySpan<Value> arguments, Budget budget)
     {
@@ -37,7 +41,10 @@ internal static class TextFunctions
         return Value.Of(text[..(int)Math.Clamp(count, 0, text.Length)].ToArray());
     }
 
-    /// <summary>How often one text is in another, overlaps too. By Knuth, Morris and Pratt, so that no pair of texts takes long.</summary>
+    /// <summary>
+    /// Counts the occurrences of one string in another, including overlapping ones. It uses the Knuth-Morris-Pratt
+    /// algorithm, which takes linear time for any input.
+    /// </summary>
     public static Value Contains(ReadOnlySpan<Value> arguments, Budget budget)
     {
         ReadOnlySpan<byte> text = arguments[0].Text, sought = arguments[1].Text;
@@ -79,10 +86,11 @@ internal static class TextFunctions
         return Value.Of(text.Written.ToArray());
     }
 
-    /// <summary>Cuts at any of the separators, strips the pieces, and drops the empty ones.</summary>
+    /// <summary>Splits a string at any of the separators, trims the pieces, and drops the empty ones.</summary>
     public static Value Split(ReadOnlySpan<Value> arguments, Budget budget)
     {
-        ReadOnlySpan<byte> text = arguments[0].Text, separators = arguments.Length > 1 ? arguments[1].Text : ","u8, stripped = arguments.Length > 2 ? arguments[2].Text : " "u8;
+        ReadOnlySpan<byte> text = arguments[0].Text, separators = arguments.Length > 1 ? arguments[1].Text : ","u8,
+            stripped = arguments.Length > 2 ? arguments[2].Text : " "u8;
         if (!budget.SpendBytes(text.Length * (1L + separators.Length + stripped.Length)))
             return Value.Missing;
         var pieces = new List<Value>();

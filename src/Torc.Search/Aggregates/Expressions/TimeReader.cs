@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary><c>parsetime</c>: C's <c>strptime</c>. What the format does not name is as on 1 January 1900, and text after its end is ignored.</summary>
+/// <summary>
+/// Implements <c>parsetime</c>, which works like C's <c>strptime</c>. Fields that the format omits default to midnight
+/// on January 1, 1900, and trailing text is ignored.
+/// </summary>
 internal ref struct TimeReader(ReadOnlySpan<byte> text)
 {
     private ReadOnlySpan<byte> _rest = text;
@@ -103,7 +106,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
         return digits > 0 && number >= min && number <= max;
     }
 
-    /// <summary>A name in full, or its first three letters. They are numbered from 1.</summary>
+    /// <summary>Matches one of the names, in full or by its first three letters, and gets its 1-based index.</summary>
     private bool ReadName(scoped ReadOnlySpan<string> names, out long number)
     {
         for (number = 1; number <= names.Length; number++)

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Torc.Search.Aggregates.Expressions;
 
-/// <summary><c>timefmt</c>: C's <c>strftime</c> in UTC and in English, for the years 1 to 9999.</summary>
+/// <summary>
+/// Implements <c>timefmt</c>, which works like C's <c>strftime</c> in UTC and in English, for the years 1 to 9999.
+/// </summary>
 internal static class TimeText
 {
     private const int LengthMax = 1023;
@@ -20,7 +22,9 @@ internal static class TimeText
         return isTime;
     }
 
-    /// <summary>What a letter stands for that is short for several; empty for the others.</summary>
+    /// <summary>
+    /// Returns the expansion of a composite specifier such as <c>%F</c>, or an empty span for any other specifier.
+    /// </summary>
     public static ReadOnlySpan<byte> Expand(char letter) => letter switch
     {
         'c' => "%a %b %e %H:%M:%S %Y"u8,

@@ -5,17 +5,20 @@ namespace Torc.Search.Aggregates.Plans;
 
 internal abstract record Clause;
 
-/// <summary>Without fields it is <c>LOAD *</c>.</summary>
+/// <summary>A <c>LOAD</c> clause. Fields is null for <c>LOAD *</c>.</summary>
 internal sealed record LoadClause(List<(string Path, string Name)>? Fields) : Clause;
 
-/// <summary>Without a name it is <c>FILTER</c>.</summary>
+/// <summary>An <c>APPLY</c> clause, or a <c>FILTER</c> clause if Name is null.</summary>
 internal sealed record ApplyClause(byte[] Expression, string? Name) : Clause;
 
 internal sealed record ReduceClause(string Function, List<string> Arguments, string Name);
 
 internal sealed record GroupClause(List<string> Properties, List<ReduceClause> Reducers) : Clause;
 
-/// <summary>The <c>SORTBY</c> and <c>LIMIT</c> between two <c>GROUPBY</c>. As in RediSearch they are one step, in the place of the first of them.</summary>
+/// <summary>
+/// The <c>SORTBY</c> and <c>LIMIT</c> clauses that no <c>GROUPBY</c> separates. As in RediSearch, they form a single
+/// step at the position of the first of them.
+/// </summary>
 internal sealed record ArrangeClause : Clause
 {
     public List<(string Name, bool IsDescending)>? Keys { get; set; }
@@ -25,7 +28,10 @@ internal sealed record ArrangeClause : Clause
     public long? Count { get; set; }
 }
 
-/// <summary>The arguments of FT.AGGREGATE after its query, as they were given. Names are looked up later: <c>PARAMS</c> may come last.</summary>
+/// <summary>
+/// Parses the arguments of FT.AGGREGATE that follow the query. Names are resolved later, because <c>PARAMS</c> may come
+/// last.
+/// </summary>
 internal sealed class Clauses
 {
     private const int CursorCountDefault = 1000;
@@ -33,7 +39,7 @@ internal sealed class Clauses
     private readonly ArgumentReader _arguments;
     private ArrangeClause? _arrange;
 
-    /// <exception cref="SearchException">An argument is wrong.</exception>
+    /// <exception cref="SearchException">An argument is invalid.</exception>
     public Clauses(ArgumentReader arguments)
     {
         _arguments = arguments;
@@ -156,7 +162,9 @@ internal sealed class Clauses
                 throw new SearchException($"ERR Bad arguments for GROUPBY: the limit is {AggregateLimits.StepsMax} reducers");
             string function = _arguments.Text("REDUCE");
             List<string> arguments = ReadWords("REDUCE", AggregateLimits.StepsMax);
-            string name = _arguments.Take("AS") ? _arguments.Text("AS") : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.Bare))}".ToLowerInvariant();
+            string name = _arguments.Take("AS")
+                ? _arguments.Text("AS")
+                : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.Bare))}".ToLowerInvariant();
             reducers.Add(new ReduceClause(function, arguments, name));
         }
         Steps.Add(new GroupClause([.. properties.Select(Planner.Bare)], reducers));

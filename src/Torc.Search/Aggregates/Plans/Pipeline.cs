@@ -3,15 +3,21 @@ using Torc.Search.Aggregates.Expressions;
 
 namespace Torc.Search.Aggregates.Plans;
 
-/// <summary><c>APPLY</c> into a slot, or <c>FILTER</c> when the slot is negative.</summary>
+/// <summary>
+/// An <c>APPLY</c> step that writes a row slot, or a <c>FILTER</c> step if the slot is negative. Work is its estimated
+/// cost.
+/// </summary>
 internal readonly record struct RowStep(Expression Expression, int Slot, int Work);
 
 internal delegate RowStore StoreMaker(Budget budget, SeededRandom random);
 
-/// <summary>Steps that take a row at a time, and the store that they end in. The last stretch has none: it ends in the result.</summary>
+/// <summary>
+/// A stage of a pipeline: steps that process one row at a time, followed by a store that groups or sorts the rows. The
+/// last stage has no store, because its rows are the result.
+/// </summary>
 internal sealed record Stretch(RowStep[] Steps, StoreMaker? NewStore)
 {
-    /// <summary>False when the row is filtered out, or has failed.</summary>
+    /// <summary>Runs the steps on a row. Returns false if the row is filtered out, or an error occurs.</summary>
     public bool Passes(Span<Value> row, Budget budget)
     {
         foreach (ref readonly RowStep step in Steps.AsSpan())
@@ -28,14 +34,19 @@ internal sealed record Stretch(RowStep[] Steps, StoreMaker? NewStore)
 }
 
 /// <summary>
-/// A planned aggregate. A row is <paramref name="Width"/> slots, each of which has one writer. The first stretch runs where the
-/// documents are, and its store is the partial. The others run on the merged partials.
+/// The execution plan of an aggregation. A row has <paramref name="Width"/> slots, each of which is written by only one
+/// source or step. The first stage runs on each shard, and its store becomes that shard's partial result. The other
+/// stages run after the partial results have been merged.
 /// </summary>
-/// <param name="Early">What the first stretch needs to know of a document.</param>
-/// <param name="Late">What only has to be read of a document that the first stretch keeps.</param>
-/// <param name="EarlyKeys">So many keys of the first store's order are among <paramref name="Early"/>.</param>
+/// <param name="Early">The values that the first stage needs from every matching document.</param>
+/// <param name="Late">The values that are loaded only for the documents that pass the first stage.</param>
+/// <param name="EarlyKeys">
+/// The number of leading sort keys of the first store that are known before <paramref name="Late"/> is loaded.
+/// </param>
 /// <param name="Names">The columns of the result.</param>
-/// <param name="Outputs">Their slots; then, with <c>LOAD *</c>, that of the whole document.</param>
+/// <param name="Outputs">
+/// The slots of those columns, followed by the slot of the entire document if the query has <c>LOAD *</c>.
+/// </param>
 internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, Stretch[] Stretches, byte[][] Names, int[] Outputs)
 {
     /// <summary>The first field that an expression uses without the LOAD that Redis requires; otherwise null.</summary>

@@ -7,13 +7,17 @@ using Torc.Search.Queries;
 namespace Torc.Search.Aggregates.Plans;
 
 /// <summary>
-/// Turns clauses into a pipeline: gives each name a slot, cuts the steps into stretches, and notes in which stretch a slot is
-/// written and read. So nothing is loaded or kept that no later step reads.
-/// Rows always have one order, whatever parts they come from: documents that of their versions, groups that of their properties.
+/// Turns the clauses of FT.AGGREGATE into a pipeline. It assigns a row slot to each name, splits the steps into stages
+/// that each end in a grouping or a sort, and records which stages write and read each slot, so that unused values are
+/// neither loaded nor kept.
+/// The order of rows does not depend on the shards that they come from: by default, documents are ordered by write
+/// timestamp and key, and groups by their properties.
 /// </summary>
 internal sealed class Planner : IExpressionScope
 {
-    /// <summary>What RediSearch gives of a <c>SORTBY</c> without <c>MAX</c> or <c>LIMIT</c>.</summary>
+    /// <summary>
+    /// The number of rows that RediSearch returns for a <c>SORTBY</c> without <c>MAX</c> or <c>LIMIT</c>.
+    /// </summary>
     private const int SortedRowsDefault = 10;
 
     private readonly IndexDefinition _definition;
@@ -24,7 +28,10 @@ internal sealed class Planner : IExpressionScope
     private readonly List<RowStep> _steps = [];
     private readonly int _keySlot;
 
-    /// <summary>The names that rows have now, in the order of the reply.</summary>
+    /// <summary>
+    /// The columns at the current step, in reply order. Slot has the value for computations, and Shown is the slot for
+    /// the reply.
+    /// </summary>
     private OrderedDictionary<string, (int Slot, int Shown)> _columns = [];
 
     private SortKey[] _order;
@@ -42,7 +49,9 @@ internal sealed class Planner : IExpressionScope
 
     public bool AllowsMissing => false;
 
-    /// <exception cref="SearchException">A clause names what there is not.</exception>
+    /// <exception cref="SearchException">
+    /// A clause is invalid, for example because it refers to an unknown property.
+    /// </exception>
     public static Pipeline Plan(IndexDefinition definition, Query query, Clauses clauses)
     {
         var planner = new Planner(definition, clauses.Options);
@@ -56,7 +65,10 @@ internal sealed class Planner : IExpressionScope
 
     public byte[]? Parameter(string name) => _options.Parameters.GetValueOrDefault(name);
 
-    /// <summary>Redis loads fields implicitly for GROUPBY and SORTBY, but not for an expression.</summary>
+    /// <summary>
+    /// Resolves a name in an expression, and notes if it lacks a LOAD. Redis loads fields implicitly for GROUPBY and
+    /// SORTBY, but not for an expression.
+    /// </summary>
     int IExpressionScope.SlotOf(string name)
     {
         bool isLoaded = _columns.ContainsKey(name) || (_everything >= 0 && !_definition.IsJson);
@@ -65,14 +77,18 @@ internal sealed class Planner : IExpressionScope
         return SlotOf(name);
     }
 
-    /// <summary>A field of the index is loaded when it is first named, and so is any field of a hash after <c>LOAD *</c>.</summary>
+    /// <summary>
+    /// Returns a property's slot, or -1 if it is unknown. A schema field is loaded on first use, and so is any hash
+    /// field after <c>LOAD *</c>.
+    /// </summary>
     private int SlotOf(string name)
     {
         if (!_columns.ContainsKey(name))
         {
             if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || _definition.IsJson)))
                 return -1;
-            bool isLower = !_definition.IsJson && _definition.Find(name) is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
+            bool isLower = !_definition.IsJson && _definition.Find(name)
+                is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
             Name(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
         }
         return Read(_columns[name].Slot);
@@ -86,7 +102,9 @@ internal sealed class Planner : IExpressionScope
             Name("__score", AddSource(SourceKind.Score));
         if (query.NearestCount is { } count)
             Arrange([new SortKey(Read(AddSource(SourceKind.Distance)))], 0, count);
-        _isArranged = false; // the total counts the nearest of all, not those of each part
+        // Force another sort stage, so that a KNN query's total counts the overall nearest documents, and not those of
+        // every shard.
+        _isArranged = false;
     }
 
     private void Add(Clause clause)
@@ -152,7 +170,10 @@ internal sealed class Planner : IExpressionScope
         (_isGrouped, _isArranged, _everything) = (true, false, -1);
     }
 
-    /// <summary>The present order, without the key: it would cost a copy for each document, and stamps seldom tie.</summary>
+    /// <summary>
+    /// Returns the current sort keys and marks them as read. It omits the document's key, which would cost a copy for
+    /// each document although timestamps seldom tie.
+    /// </summary>
     private SortKey[] TakeOrder() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = Read(key.Slot) })];
 
     private void Arrange(SortKey[] keys, long offset, long count)
@@ -164,13 +185,17 @@ internal sealed class Planner : IExpressionScope
         var order = new RowOrder(_order = [.. keys, .. _order]);
         List<SlotUse> slots = _slots;
 
-        // Which slots later steps read is known only when the store is made.
+        // The slots to keep are computed when the store is created, because the later steps have not been planned yet.
         EndStretch((budget, _) => new TopRows(order, KeptSlots(order, slots, stretch), offset, count, budget));
         _isArranged = true;
     }
 
     private static int[] KeptSlots(RowOrder order, List<SlotUse> slots, int stretch) =>
-        [.. order.Slots, .. Enumerable.Range(0, slots.Count).Where(slot => slots[slot].Written <= stretch && slots[slot].LastRead > stretch).Except(order.Slots)];
+        [
+            .. order.Slots,
+            .. Enumerable.Range(0, slots.Count)
+                .Where(slot => slots[slot].Written <= stretch && slots[slot].LastRead > stretch).Except(order.Slots)
+        ];
 
     private void EndStretch(StoreMaker? store)
     {
@@ -189,7 +214,8 @@ internal sealed class Planner : IExpressionScope
 
     private int Need(string name) => SlotOf(name) is >= 0 and int slot
         ? slot
-        : throw new SearchException($"ERR Property `{name}` not loaded nor in schema: {(_isGrouped ? "after GROUPBY there are only its properties and reducers" : "LOAD it first")}");
+        : throw new SearchException($"ERR Property `{name}` not loaded nor in schema: "
+            + $"{(_isGrouped ? "after GROUPBY there are only its properties and reducers" : "LOAD it first")}");
 
     private int Read(int slot)
     {
@@ -218,7 +244,10 @@ internal sealed class Planner : IExpressionScope
         return _slots.Count - 1;
     }
 
-    /// <summary>The numbers are those of stretches.</summary>
+    /// <summary>
+    /// The index of the stage that writes a slot, the index of the last stage that reads it, and whether the first
+    /// stage reads it.
+    /// </summary>
     private sealed class SlotUse(int written)
     {
         public int Written => written;

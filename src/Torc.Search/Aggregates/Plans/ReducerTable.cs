@@ -7,13 +7,15 @@ namespace Torc.Search.Aggregates.Plans;
 
 internal delegate Reducer ReducerMaker(Budget budget, SeededRandom random);
 
-/// <summary>The reducers by name, and what each takes.</summary>
+/// <summary>Looks up the function of a REDUCE clause, and validates its arguments.</summary>
 internal static class ReducerTable
 {
     private const string Names = "AVG COUNT COUNT_DISTINCT COUNT_DISTINCTISH FIRST_VALUE MAX MIN QUANTILE RANDOM_SAMPLE STDDEV SUM TOLIST";
 
-    /// <param name="slotOf">Throws when rows have no such property.</param>
-    /// <param name="orderOfRows">Called only by a reducer that depends on the order.</param>
+    /// <param name="slotOf">Returns a property's row slot, and throws if there is no such property.</param>
+    /// <param name="orderOfRows">
+    /// Returns the rows' sort keys. It is called only for a reducer that depends on the order.
+    /// </param>
     public static ReducerMaker Parse(ReduceClause reduce, Func<string, int> slotOf, Func<SortKey[]> orderOfRows)
     {
         string function = reduce.Function.ToUpperInvariant();
@@ -26,19 +28,25 @@ internal static class ReducerTable
         switch (function)
         {
             case "QUANTILE":
-                // A third argument is RediSearch's resolution.
-                return words.Count is 2 or 3 && double.TryParse(words[1], NumberStyles.Float, CultureInfo.InvariantCulture, out double quantile) && quantile is >= 0 and <= 1
+                // An optional third argument, RediSearch's resolution, is ignored.
+                return words.Count is 2 or 3
+                    && double.TryParse(words[1], NumberStyles.Float, CultureInfo.InvariantCulture, out double quantile)
+                    && quantile is >= 0 and <= 1
                     ? OfNumbers(slot, new QuantileState(quantile))
                     : throw Wrong(function, "a property, and a number between 0 and 1");
             case "RANDOM_SAMPLE":
-                return words.Count == 2 && int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out int size) && size <= SampleReducer.SizeMax
+                return words.Count == 2
+                    && int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out int size)
+                    && size <= SampleReducer.SizeMax
                     ? (budget, random) => new SampleReducer(slot, size, random, budget)
                     : throw Wrong(function, $"a property, and a size of at most {SampleReducer.SizeMax}");
             case "FIRST_VALUE":
                 string direction = words.Count == 4 ? words[3].ToUpperInvariant() : "ASC";
                 if (words.Count is 2 or > 4 || direction is not ("ASC" or "DESC") || (words.Count > 1 && words[1].ToUpperInvariant() != "BY"))
                     throw Wrong(function, "a property, optionally followed by BY, a property, and ASC or DESC");
-                var order = new RowOrder(words.Count == 1 ? orderOfRows() : [new SortKey(slotOf(Planner.Bare(words[2])), direction == "DESC"), .. orderOfRows()]);
+                var order = new RowOrder(words.Count == 1
+                    ? orderOfRows()
+                    : [new SortKey(slotOf(Planner.Bare(words[2])), direction == "DESC"), .. orderOfRows()]);
                 return (budget, _) => new FirstReducer(slot, order, budget);
             default:
                 return words.Count == 1 ? OfOneProperty(function, slot) : throw Wrong(function, "one property");

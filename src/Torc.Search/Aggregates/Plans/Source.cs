@@ -5,33 +5,41 @@ namespace Torc.Search.Aggregates.Plans;
 
 internal enum SourceKind : byte
 {
-    /// <summary>The first value of a NUMERIC field, from the part.</summary>
+    /// <summary>The first value of a NUMERIC field, read from the index.</summary>
     Number,
 
-    /// <summary>The first value of another field that the part keeps.</summary>
+    /// <summary>The first value of any other field whose values are stored in the index.</summary>
     Text,
 
-    /// <summary>The same in lower case: what RediSearch has of a SORTABLE field of a hash, unless it is loaded.</summary>
+    /// <summary>
+    /// Like Text, but in lowercase. RediSearch returns this for a SORTABLE hash field unless the query has a LOAD for
+    /// it.
+    /// </summary>
     LowerText,
     Key,
     Score,
     Distance,
 
-    /// <summary>The halves of the document's stamp: a number has no room for all of it.</summary>
+    /// <summary>
+    /// The upper half of the document's 64-bit write timestamp, which is split because a double cannot hold it exactly.
+    /// </summary>
     StampHigh,
     StampLow,
 
-    /// <summary>A value from the document, to compute with. It and those below need the row.</summary>
+    /// <summary>
+    /// A value from the document, for use in computations. This kind and the following ones must read the stored
+    /// document.
+    /// </summary>
     Path,
 
-    /// <summary>A value from the document, as a reply shows it in the query's dialect.</summary>
+    /// <summary>A value from the document, formatted for the reply according to the query's DIALECT.</summary>
     Shown,
 
-    /// <summary>The names and values of the document in turn, as a list.</summary>
+    /// <summary>All fields of the document, as a list of alternating names and values (<c>LOAD *</c>).</summary>
     Everything,
 }
 
-/// <summary>Where a slot gets its value from when a document becomes a row.</summary>
+/// <summary>Describes how one slot of an aggregation row is filled from a document.</summary>
 internal sealed record Source(int Slot, SourceKind Kind, Field? Field = null, FieldPath? Path = null, int Distance = 0)
 {
     public bool NeedsRow => Kind >= SourceKind.Path;

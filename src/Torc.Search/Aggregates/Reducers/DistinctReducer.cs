@@ -3,14 +3,15 @@ using Torc.Base;
 namespace Torc.Search.Aggregates.Reducers;
 
 /// <summary>
-/// <c>TOLIST</c> and <c>COUNT_DISTINCT</c>, both exact. The items of all groups lie in one table, and travel one by one: a group
-/// may have a million of them.
+/// Implements <c>TOLIST</c> and <c>COUNT_DISTINCT</c>, both exactly. The items of all groups share one hash table. A
+/// group may have a million items, so <see cref="Groups"/> encodes and merges them one at a time, and Encode and Merge
+/// do nothing here.
 /// </summary>
 internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Reducer
 {
     private readonly ValueTable _items = new(2, budget);
 
-    /// <summary>For each item, the one before it in its group.</summary>
+    /// <summary>For each item, the index of the previous item of the same group.</summary>
     private readonly List<int> _earlier = [];
 
     private readonly List<(int Count, int Last)> _groups = [];

@@ -4,8 +4,8 @@ using Torc.Base;
 namespace Torc.Search.Aggregates.Reducers;
 
 /// <summary>
-/// <c>COUNT_DISTINCTISH</c>. A group keeps the hashes of its first values, and is exact so far. Then it becomes a HyperLogLog
-/// (Flajolet and others) of 4,096 registers, whose standard error is 1.6%.
+/// Implements <c>COUNT_DISTINCTISH</c>. A group stores the hashes of up to 256 values, which gives an exact count.
+/// Beyond that, it switches to a HyperLogLog (Flajolet et al.) of 4,096 registers, whose standard error is 1.6%.
 /// </summary>
 internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
 {

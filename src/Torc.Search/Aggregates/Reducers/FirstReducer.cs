@@ -2,7 +2,10 @@ using Torc.Base;
 
 namespace Torc.Search.Aggregates.Reducers;
 
-/// <summary><c>FIRST_VALUE</c>. A group keeps the keys of its first row and then the value, so that parts agree on which row is first.</summary>
+/// <summary>
+/// Implements <c>FIRST_VALUE</c>. A group stores the sort keys of its first row along with the value, so that merging
+/// the shards' results can select the overall first row.
+/// </summary>
 internal sealed class FirstReducer(int slot, RowOrder order, Budget budget) : Reducer
 {
     private const int GroupBytes = 32;

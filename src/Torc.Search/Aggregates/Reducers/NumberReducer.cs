@@ -4,7 +4,10 @@ using Torc.Base;
 
 namespace Torc.Search.Aggregates.Reducers;
 
-/// <summary>What a reducer of numbers knows of one group. States are structs, so that the loop over a column is compiled for each.</summary>
+/// <summary>
+/// The state of a numeric reducer for one group. Implementations are structs, so that the JIT specializes the loop over
+/// a column for each.
+/// </summary>
 internal interface INumberState
 {
     void Add(double number, Budget budget);
@@ -16,7 +19,7 @@ internal interface INumberState
     double Result(Budget budget);
 }
 
-/// <summary>Takes numbers and the texts that spell them, and passes over all else.</summary>
+/// <summary>A reducer over numbers and numeric strings. It ignores all other values.</summary>
 internal sealed class NumberReducer<TState>(int slot, TState empty, Budget budget) : ColumnReducer
     where TState : struct, INumberState
 {
@@ -60,7 +63,7 @@ internal sealed class NumberReducer<TState>(int slot, TState empty, Budget budge
     public override Value Result(int group) => Value.Of(States[group].Result(budget));
 }
 
-/// <summary>The sum of no numbers is NaN, as in RediSearch.</summary>
+/// <summary>The state of SUM or AVG. Without any input the result is NaN, as in RediSearch.</summary>
 internal struct SumState(bool isAverage) : INumberState
 {
     private double _sum;
@@ -104,7 +107,10 @@ internal struct ExtremeState(bool isLeast) : INumberState
     public readonly double Result(Budget budget) => _best;
 }
 
-/// <summary>The deviation of a sample: by Welford, and merged as Chan, Golub and LeVeque do.</summary>
+/// <summary>
+/// The sample standard deviation, computed with Welford's algorithm and merged with the formula of Chan, Golub and
+/// LeVeque.
+/// </summary>
 internal struct DeviationState : INumberState
 {
     private double _count, _mean, _squares;

@@ -3,9 +3,9 @@ using Torc.Base;
 namespace Torc.Search.Aggregates.Reducers;
 
 /// <summary>
-/// The number at a rank, from a stack of buffers (Manku, Rajagopalan and Lindsay). A number at level n stands for 2^n. A full
-/// level is sorted, and every other number moves up. So it is exact below <see cref="LevelMax"/> numbers, and the rank is off by
-/// less than 0.5% of a million.
+/// Estimates a quantile with a hierarchy of buffers (Manku, Rajagopalan and Lindsay). A number at level n represents
+/// 2^n inputs. When a level is full, it is sorted and every second number moves up. The result is exact for fewer than
+/// <see cref="LevelMax"/> inputs, and for a million inputs its rank error is below 0.5%.
 /// </summary>
 internal struct QuantileState(double quantile) : INumberState
 {
@@ -13,7 +13,10 @@ internal struct QuantileState(double quantile) : INumberState
 
     private List<List<double>>? _levels;
 
-    /// <summary>A bit for each level: which half moves up next. Taking turns lets the errors cancel.</summary>
+    /// <summary>
+    /// One bit per level, which selects whether the odd or the even positions move up. Alternating them makes the
+    /// errors cancel out.
+    /// </summary>
     private ulong _turns;
 
     public void Add(double number, Budget budget) => Add(0, number, budget);

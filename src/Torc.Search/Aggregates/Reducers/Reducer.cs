@@ -3,10 +3,12 @@ using Torc.Base;
 
 namespace Torc.Search.Aggregates.Reducers;
 
-/// <summary>One <c>REDUCE</c> of one run, with a state for each group. States merge in any order.</summary>
+/// <summary>
+/// One <c>REDUCE</c> clause of a running aggregation, with a state for each group. States can be merged in any order.
+/// </summary>
 internal abstract class Reducer
 {
-    /// <summary>Adds the state of the next group.</summary>
+    /// <summary>Appends the initial state for a new group.</summary>
     public abstract void Open();
 
     public abstract void Add(int group, ReadOnlySpan<Value> row);
@@ -17,17 +19,18 @@ internal abstract class Reducer
 
     public abstract Value Result(int group);
 
-    /// <summary>The items of a list, or the value alone; none of nothing.</summary>
-    protected static ReadOnlySpan<Value> ItemsOf(ref readonly Value value) => value.IsList ? value.Items : value.IsNothing ? default : new ReadOnlySpan<Value>(in value);
+    /// <summary>Returns a list's items, no items for a null or missing value, and otherwise the value itself.</summary>
+    protected static ReadOnlySpan<Value> ItemsOf(ref readonly Value value) =>
+        value.IsList ? value.Items : value.IsNothing ? default : new ReadOnlySpan<Value>(in value);
 }
 
 /// <summary>A reducer that can also take a column of numbers at once.</summary>
 internal abstract class ColumnReducer : Reducer
 {
-    /// <summary>What it reads; negative when nothing.</summary>
+    /// <summary>The row slot that the reducer reads, or -1 if it reads none.</summary>
     public abstract int Slot { get; }
 
-    /// <summary>NaN stands for a number that is missing.</summary>
+    /// <summary>Adds each number to the group at the same index. NaN stands for a missing value.</summary>
     public abstract void AddColumn(ReadOnlySpan<int> groups, ReadOnlySpan<double> numbers);
 }
 

@@ -2,7 +2,10 @@ using Torc.Base;
 
 namespace Torc.Search.Aggregates.Reducers;
 
-/// <summary><c>RANDOM_SAMPLE</c>. Each value draws a lot, and a group keeps the highest: such samples merge into a fair one.</summary>
+/// <summary>
+/// Implements <c>RANDOM_SAMPLE</c>. Each value gets a random priority, and a group keeps the values with the highest
+/// priorities, so merging the shards' samples still gives a uniform sample.
+/// </summary>
 internal sealed class SampleReducer(int slot, int size, SeededRandom random, Budget budget) : Reducer
 {
     public const int SizeMax = 1000;
