@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.TimeSeries;
 
-/// <summary>The reply about the series that a plan has found, in the order of their keys.</summary>
+/// <summary>Writes the reply for the time series that a query has found, sorted by key.</summary>
 internal static class SeriesListReply
 {
     public static void WriteKeys(ByteWriter to, List<FoundSeries> found, bool withLabels, RespProtocol protocol)
@@ -69,7 +69,9 @@ internal static class SeriesListReply
             List<byte[]> sources = [.. group.Select(static series => series.Key)];
             List<(byte[] Name, byte[] Value)> labels = [(by.Label, group.Key)];
             if (protocol == RespProtocol.Resp2)
-                labels.AddRange(("__reducer__"u8.ToArray(), NameOf(by.Reducer)), ("__source__"u8.ToArray(), [.. sources.SelectMany(static key => key.Prepend((byte)',')).Skip(1)]));
+                labels.AddRange(
+                    ("__reducer__"u8.ToArray(), NameOf(by.Reducer)),
+                    ("__source__"u8.ToArray(), [.. sources.SelectMany(static key => key.Prepend((byte)',')).Skip(1)]));
             SeriesReplies.BeginItem(to, [.. by.Label, (byte)'=', .. group.Key], protocol == RespProtocol.Resp3 ? 4 : 2, protocol);
             SeriesReplies.WriteLabels(to, Shown(wish, labels), protocol);
             if (protocol == RespProtocol.Resp3)
@@ -81,7 +83,10 @@ internal static class SeriesListReply
         }
     }
 
-    /// <summary>One sample for each time that any of the series has. NaN counts only if all series have it.</summary>
+    /// <summary>
+    /// Reduces a group of series to one sample for each timestamp that any of them has. NaN values are ignored. If all
+    /// values at a timestamp are NaN, the result is NaN, or 0 for COUNT.
+    /// </summary>
     private static List<Sample> Reduced(IEnumerable<FoundSeries> group, Aggregator reducer, SampleQuery query)
     {
         Dictionary<long, int> places = [];

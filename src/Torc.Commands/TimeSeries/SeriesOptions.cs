@@ -6,27 +6,33 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>The options of commands that create or alter a series.</summary>
-/// <param name="settings">Those that count where none is given.</param>
-/// <param name="takesTime">TIMESTAMP is one of them.</param>
+/// <param name="settings">The settings to use for options that the command omits.</param>
+/// <param name="takesTime">Whether the command accepts the TIMESTAMP option.</param>
 internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
 {
     private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
 
-    private static readonly string[] Words = ["RETENTION", "ENCODING", "UNCOMPRESSED", "COMPRESSED", "CHUNK_SIZE", "DUPLICATE_POLICY", "ON_DUPLICATE", "IGNORE", "TIMESTAMP"];
+    private static readonly string[] Words =
+    [
+        "RETENTION", "ENCODING", "UNCOMPRESSED", "COMPRESSED", "CHUNK_SIZE", "DUPLICATE_POLICY", "ON_DUPLICATE",
+        "IGNORE", "TIMESTAMP"
+    ];
 
     public SeriesSettings Settings { get; private set; } = settings;
 
-    /// <summary>Null: none were given.</summary>
+    /// <summary>The packed labels, or null if the command has no LABELS option.</summary>
     public byte[]? Labels { get; private set; }
 
     public DuplicatePolicy? OnDuplicate { get; private set; }
 
-    /// <summary>The place of what follows TIMESTAMP; 0 without it.</summary>
+    /// <summary>The index of the argument after TIMESTAMP, or 0 if that option is absent.</summary>
     public int TimeAt { get; private set; }
 
     public readonly byte[] NewHead => new SeriesHead { Settings = Settings, Labels = Labels }.Encode();
 
-    /// <summary>Reads them from a place on. Returns the error, or null.</summary>
+    /// <summary>
+    /// Parses the options, starting at an argument index. Returns an error message, or null on success.
+    /// </summary>
     public string? Read(CommandBuffer arguments, int from)
     {
         for (int place = from; place < arguments.Count; place++)
@@ -58,7 +64,9 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
             return Take(isNumber, Settings with { RetentionMs = number },
                 "Couldn't parse RETENTION: use a number of milliseconds, or 0 to keep all samples");
         if (word.Is("CHUNK_SIZE"u8))
-            return Take(number is >= ChunkBytesMin and <= ChunkBytesMax && number % 8 == 0, Settings with { ChunkBytes = (int)number }, "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
+            return Take(number is >= ChunkBytesMin and <= ChunkBytesMax && number % 8 == 0,
+                Settings with { ChunkBytes = (int)number },
+                "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
         if (word.Is("ENCODING"u8))
             return Take(value.Is("COMPRESSED"u8) || value.Is("UNCOMPRESSED"u8), Settings with { IsUncompressed = value.Is("UNCOMPRESSED"u8) },
                 "unknown ENCODING parameter: use COMPRESSED or UNCOMPRESSED");
@@ -87,13 +95,16 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
         return isRight ? null : error;
     }
 
-    /// <summary>They end at an option in capitals: some clients send those behind them.</summary>
+    /// <summary>
+    /// Parses label-value pairs up to the next uppercase option name, because some clients send options after LABELS.
+    /// </summary>
     private string? ReadLabels(CommandBuffer arguments, ref int place)
     {
         using var packed = new ByteWriter();
         for (; place + 1 < arguments.Count && !Words.Contains(arguments[place + 1].Text()); place += 2)
         {
-            if (place + 2 == arguments.Count || arguments[place + 1].IsEmpty || arguments[place + 2].IsEmpty || !Samples.Labels.Find(packed.Written, arguments[place + 1]).IsEmpty)
+            if (place + 2 == arguments.Count || arguments[place + 1].IsEmpty || arguments[place + 2].IsEmpty
+                || !Samples.Labels.Find(packed.Written, arguments[place + 1]).IsEmpty)
                 return "Couldn't parse LABELS: expected pairs of a unique name and a value, neither of them empty";
             ElementWriter.Bytes(packed, arguments[place + 1]);
             ElementWriter.Bytes(packed, arguments[place + 2]);

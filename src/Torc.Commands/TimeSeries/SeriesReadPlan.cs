@@ -10,27 +10,31 @@ namespace Torc.Commands.TimeSeries;
 /// <summary>The data gathered so far for one series of a reply.</summary>
 internal sealed record FoundSeries(byte[] Key, byte[] Labels)
 {
-    /// <summary>Of a roll-up.</summary>
+    /// <summary>The key of the source series, if this series is a roll-up (a downsampled series).</summary>
     public byte[]? Source { get; set; }
 
-    /// <summary>Its open bucket, packed.</summary>
+    /// <summary>The packed state of the roll-up's open bucket, which is still collecting samples.</summary>
     public byte[] Open { get; set; } = [];
 
-    /// <summary>Null: it is gone.</summary>
+    /// <summary>The samples that were read. Stays null if the series no longer exists.</summary>
     public List<Sample>? Samples { get; set; }
 }
 
-/// <summary>What a <see cref="SeriesReadPlan"/> answers.</summary>
+/// <summary>The kind of reply that a <see cref="SeriesReadPlan"/> produces.</summary>
 internal enum SeriesAnswer
 {
     Samples,
     Keys,
 
-    /// <summary>For SQL: key and labels of each series of a prefix.</summary>
+    /// <summary>The key and labels of each series with a given key prefix. SQL queries use this reply.</summary>
     Labels,
 }
 
-/// <summary>Reads of series that take more than one request. It finds the series by their labels; for LATEST their sources, and the open buckets of those; then reads each by itself.</summary>
+/// <summary>
+/// Runs a time series read that needs several requests. It first finds the series by their labels. With LATEST, it then
+/// fetches the source of each roll-up and the open bucket that the source holds. Finally it reads each series with a
+/// separate request.
+/// </summary>
 internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
 {
     public const int PrefixAt = 2;
@@ -59,7 +63,11 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         }
         else if (_wish is not null || context.Session.Login.TryAdmitPrefix(context.Call, context.Arguments[PrefixAt], KeyRights.Read, context.Reply))
         {
-            (_gather = new ScatterGatherQuery(context, new GatherOptions(FindTimeoutMs) { TimeLimit = "the first query by labels scans all keys, and the scan continues in the background; try again" }, Take)).Start();
+            (_gather = new ScatterGatherQuery(context, new GatherOptions(FindTimeoutMs)
+            {
+                TimeLimit = "the first query by labels scans all keys, and the scan continues in the background; "
+                    + "try again"
+            }, Take)).Start();
             GoOnIfFound(context);
         }
         else

@@ -12,7 +12,10 @@ internal static class PackedSamples
     public static List<Sample> Read(ReadOnlySpan<byte> packed) => [.. MemoryMarshal.Cast<byte, Sample>(packed)];
 }
 
-/// <summary>The shapes of RedisTimeSeries. What is a map in RESP3 is in RESP2 an array of arrays that begin with their names.</summary>
+/// <summary>
+/// Writes replies in the formats of RedisTimeSeries. Where RESP3 has a map, RESP2 has an array of arrays that each
+/// start with the item's name.
+/// </summary>
 internal static class SeriesReplies
 {
     public static void ListHeader(ByteWriter to, int count, RespProtocol protocol)
@@ -23,7 +26,7 @@ internal static class SeriesReplies
             to.ArrayHeader(count);
     }
 
-    /// <summary>So many values have to follow.</summary>
+    /// <summary>Starts a named item. The caller must then write the given number of values.</summary>
     public static void BeginItem(ByteWriter to, ReadOnlySpan<byte> name, int values, RespProtocol protocol)
     {
         if (protocol == RespProtocol.Resp2)
@@ -41,7 +44,7 @@ internal static class SeriesReplies
             to.Bulk(text);
     }
 
-    /// <param name="labels">An empty value is told as null.</param>
+    /// <param name="labels">The labels to write. An empty value is written as null.</param>
     public static void WriteLabels(ByteWriter to, List<(byte[] Name, byte[] Value)> labels, RespProtocol protocol)
     {
         ListHeader(to, labels.Count, protocol);
@@ -54,7 +57,9 @@ internal static class SeriesReplies
         }
     }
 
-    /// <param name="isOne">As TS.GET has it: the sample itself, or an empty array.</param>
+    /// <param name="isOne">
+    /// Use the format of TS.GET: a single sample with no enclosing array, or an empty array.
+    /// </param>
     public static void WriteSamples(ByteWriter to, List<Sample> samples, bool isOne, RespProtocol protocol)
     {
         if (!isOne || samples.Count == 0)

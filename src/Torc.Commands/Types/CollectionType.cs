@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Types;
 
 /// <summary>A type whose value is a sequence of packed elements: hash, set, sorted set or list.</summary>
-/// <param name="kind">The number that rows store.</param>
+/// <param name="kind">The type code that is stored in rows.</param>
 /// <param name="name">The name that TYPE returns.</param>
 /// <param name="dumpTypes">The RDB types that RESTORE accepts. DUMP writes the first.</param>
 internal abstract class CollectionType(RowKind kind, string name, DumpType[] dumpTypes) : DataType(kind, name)
@@ -13,7 +13,9 @@ internal abstract class CollectionType(RowKind kind, string name, DumpType[] dum
     /// <summary>The default limits of a listpack in Redis.</summary>
     private const int ListpackElementsMax = 128, ListpackElementBytesMax = 64;
 
-    /// <summary>A collection with more elements, expired ones included, is large without looking at them.</summary>
+    /// <summary>
+    /// A collection with more elements than this, including expired ones, counts as large without a scan.
+    /// </summary>
     private const int CountedElementsMax = 512;
 
     public override IReadOnlyList<DumpType> DumpTypes => dumpTypes;

@@ -12,7 +12,7 @@ namespace Torc.Commands.Types;
 /// DUMP, RESTORE, backups, indexes, SQL, map-reduce and prefix watches. To add a type, derive from this class and list
 /// the new class in <see cref="DataTypes"/>.
 /// </summary>
-/// <param name="kind">The number that rows store.</param>
+/// <param name="kind">The type code that is stored in rows.</param>
 /// <param name="name">The name that TYPE returns.</param>
 internal abstract class DataType(RowKind kind, string name)
 {
@@ -50,7 +50,10 @@ internal abstract class DataType(RowKind kind, string name)
     /// <summary>Checks that untrusted bytes, from a backup for example, are a value in its stored form.</summary>
     public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsRight(Kind, value);
 
-    /// <summary>A stored value without the details in which faithful copies in Redis and Torc may differ.</summary>
+    /// <summary>
+    /// Normalizes a stored value for comparison, by removing details that may legitimately differ between Redis and
+    /// Torc.
+    /// </summary>
     public virtual ReadOnlySpan<byte> Comparable(ReadOnlySpan<byte> value) => value;
 
     /// <summary>Whether a long value can be stored in chunks.</summary>

@@ -28,7 +28,10 @@ internal static class DataTypes
     private static readonly DataType?[] ByKind =
         [.. Enum.GetValues<RowKind>().Select(static kind => All.SingleOrDefault(type => type.Kind == kind))];
 
-    /// <summary>Null for <see cref="RowKind.None"/>, and for the kinds that only cells have.</summary>
+    /// <summary>
+    /// Returns null for <see cref="RowKind.None"/>, and for internal kinds that are never the type of a key, such as
+    /// <see cref="RowKind.Counter"/>.
+    /// </summary>
     public static DataType? Find(RowKind kind) => ByKind[(int)kind];
 
     /// <summary>Finds a type by the name that TYPE returns, in any letter case.</summary>

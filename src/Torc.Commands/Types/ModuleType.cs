@@ -8,7 +8,7 @@ namespace Torc.Commands.Types;
 /// A type that belongs to a module in Redis. Its dump is a type ID, then <see cref="ModuleItems"/>, then opcode 0.
 /// The ID has six bits for each of the nine characters of the name, and ten bits for the version of the encoding.
 /// </summary>
-/// <param name="kind">The number that rows store.</param>
+/// <param name="kind">The type code that is stored in rows.</param>
 /// <param name="name">The name that TYPE returns, which also identifies the type in a dump.</param>
 internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, name)
 {

@@ -62,7 +62,9 @@ internal static class AclCommands
                 Change("setuser", -3, static () => new SetUser(), "username [rule [rule ...]]",
                     "Adds a user, or applies rules to an existing user.") with
                 {
-                    IsSecret = static (arguments, place) => place == 2 ? arguments[2].ContainsAny(" ><"u8) : place > 2 && !RuleText.IsSafeToLog(Names.Of(arguments[place])),
+                    IsSecret = static (arguments, place) => place == 2
+                        ? arguments[2].ContainsAny(" ><"u8)
+                        : place > 2 && !RuleText.IsSafeToLog(Names.Of(arguments[place])),
                 },
                 Admin("users", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Name)]), "",
                     "Returns the name of every user."),
@@ -88,14 +90,19 @@ internal static class AclCommands
     };
 
     private static CommandSpec Admin(string name, int arity, SessionHandler? handler, string syntax, string summary) =>
-        Open(name, arity, handler, syntax, summary) with { Flags = Plain | CommandFlags.Admin, Categories = CategoryNames.Administration, Complexity = "O(N) for N rules or entries" };
+        Open(name, arity, handler, syntax, summary) with
+        {
+            Flags = Plain | CommandFlags.Admin,
+            Categories = CategoryNames.Administration,
+            Complexity = "O(N) for N rules or entries"
+        };
 
     private static CommandSpec Change(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
         Admin(name, arity, null, syntax, summary + Promise) with { Kind = CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Users };
 
     private static UserTable UsersOf(in SessionContext context) => context.Session.Node.Access.Users.Table;
 
-    /// <summary>False: the error is written.</summary>
+    /// <summary>Writes an error and returns false if the subcommand has more than one argument.</summary>
     private static bool HasAtMostOne(in SessionContext context)
     {
         if (context.Arguments.Count > 3)
@@ -199,7 +206,10 @@ internal static class AclCommands
             Write(context.Reply, entry, context.Session.Now, context.Request.Protocol);
     }
 
-    /// <summary>Without <c>requirepass</c>, which stays with the settings. A file that would be read otherwise than it is meant is not written.</summary>
+    /// <summary>
+    /// ACL SAVE. The file omits <c>requirepass</c>, which is a node setting. The command fails without writing the file
+    /// if parsing it would not yield the same rules.
+    /// </summary>
     private static void OnSave(in SessionContext context)
     {
         AccessControl access = context.Session.Node.Access;

@@ -14,7 +14,7 @@ namespace Torc.Commands.Users;
 /// </summary>
 internal abstract class UserChange() : MapPlan("the users")
 {
-    private volatile string? _error; // the control plane writes it
+    private volatile string? _error; // also written by the control plane's thread
     private volatile bool _disablesCaller;
     private string _caller = "";
 
@@ -37,13 +37,16 @@ internal abstract class UserChange() : MapPlan("the users")
         Ask(context, new OperatorRequest.ChangeUsers(Next));
     }
 
-    /// <summary>Takes what it needs of the arguments. Returns the error, or null.</summary>
+    /// <summary>Parses and saves the arguments. Returns an error message, or null on success.</summary>
     protected abstract string? Prepare(CommandBuffer arguments);
 
-    /// <summary>The users after the change, or null and the error. Called again for each map that the change is tried on, from any thread.</summary>
-    /// <param name="users">Before it.</param>
-    /// <param name="birth">Of new ones.</param>
-    /// <param name="error">Without the code in front.</param>
+    /// <summary>
+    /// Returns the user table after the change, or null on error. It may be called from any thread, once for each
+    /// cluster map that the change is attempted on.
+    /// </summary>
+    /// <param name="users">The users before the change.</param>
+    /// <param name="birth">The map epoch to record as the creation epoch of new users.</param>
+    /// <param name="error">The error message, without the ERR prefix.</param>
     protected abstract UserTable? Apply(EffectiveUsers users, ulong birth, out string? error);
 
     protected sealed override void OnRefused(PlanContext context, string why)
@@ -85,7 +88,10 @@ internal abstract class UserChange() : MapPlan("the users")
 
 internal sealed class SetUser : UserChange
 {
-    /// <summary>Of all arguments: rules are compared with each other, and that is not to hold up other clients.</summary>
+    /// <summary>
+    /// Limits the total size of the arguments, because comparing a huge number of rules with each other would block
+    /// other clients.
+    /// </summary>
     private const int ArgumentBytesMax = 64 << 10;
 
     private string _name = "";
@@ -105,10 +111,14 @@ internal sealed class SetUser : UserChange
         return null;
     }
 
-    /// <summary>Rules about passwords begin with those that count, so <c>requirepass</c> becomes one of the cluster's then. Other rules leave it with its node.</summary>
+    /// <summary>
+    /// Password rules are applied to the user's effective passwords, so they copy this node's <c>requirepass</c> into
+    /// the cluster-wide user. Other rules leave <c>requirepass</c> as a node setting.
+    /// </summary>
     protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
     {
-        User before = (_rules.Exists(User.IsAboutPasswords) ? users.Table : users.ByRules).Find(_name) ?? new User(_name, birth, Commands, Access.NewHaveAllChannels);
+        User before = (_rules.Exists(User.IsAboutPasswords) ? users.Table : users.ByRules).Find(_name)
+            ?? new User(_name, birth, Commands, Access.NewHaveAllChannels);
         User? after = before.With(_rules, Access.NewHaveAllChannels, out RuleProblem? problem);
         error = problem is null ? null : $"Error in ACL SETUSER modifier '{problem.Rule}': {problem.Why}";
         return after is null ? null : users.ByRules.With(after);
@@ -137,7 +147,10 @@ internal sealed class DeleteUsers : UserChange
     protected override void OnDone(PlanContext context) => context.Reply.Integer(_deleted);
 }
 
-/// <summary>The file of the node that is asked replaces all users of the cluster. Connections of users who stay go on, with their new rights.</summary>
+/// <summary>
+/// ACL LOAD: replaces all users of the cluster with those in the receiving node's ACL file. Users that still exist stay
+/// connected, with their new permissions.
+/// </summary>
 internal sealed class LoadUsers : UserChange
 {
     private UserFileContent? _ofFile;

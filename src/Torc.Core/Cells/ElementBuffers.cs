@@ -3,13 +3,16 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells;
 
-/// <summary>One element, and where its parts lie: in the packed collection, or from ~0 down in what was added.</summary>
+/// <summary>
+/// Locates one element of a collection. A non-negative offset refers to the original packed bytes. A negative offset is
+/// the bitwise complement of an offset into <see cref="ElementBuffers.Added"/>.
+/// </summary>
 internal struct Element
 {
-    /// <summary>All of it among the packed bytes; an End of 0: it is not as it is there.</summary>
+    /// <summary>The element's range in the original packed bytes. End is 0 if the element is new or modified.</summary>
     public int Start, End;
 
-    /// <summary>A length of -1: it was removed.</summary>
+    /// <summary>The range of the name. NameLength is -1 if the element was removed.</summary>
     public int NameStart, NameLength;
 
     public int ValueStart, ValueLength;
@@ -19,15 +22,16 @@ internal struct Element
     public long DeadlineMs;
 
     /// <summary>
-    /// Its <see cref="FoundElement.Place"/> in a large row. Of a new element, the bytes that follow it.
+    /// In a large row, the element's <see cref="FoundElement.Place"/>. For a new element, this is instead the number of
+    /// content bytes after the insertion point.
     /// </summary>
     public long OldPlace;
 
-    /// <summary>Its length in a large row, or 0 if it is new.</summary>
+    /// <summary>The element's original length in a large row, or 0 if it is new.</summary>
     public int OldLength;
 }
 
-/// <summary>The memory of an <see cref="ElementTable"/>, used again by the next one.</summary>
+/// <summary>The pooled buffers of an <see cref="ElementTable"/>.</summary>
 internal sealed class ElementBuffers
 {
     private const int KeptElementsMax = 4_096;
@@ -36,13 +40,13 @@ internal sealed class ElementBuffers
 
     public Element[] Elements { get; private set; } = new Element[64];
 
-    /// <summary>Names and values that were not there before.</summary>
+    /// <summary>The names and values that are not in the original packed bytes.</summary>
     public ByteWriter Added { get; } = new();
 
-    /// <summary>Where elements lie that were removed from a large row.</summary>
+    /// <summary>The locations of the elements that were removed from a large row.</summary>
     public HashSet<long> Removed { get; } = [];
 
-    /// <summary>What becomes of a large row, and the elements that come.</summary>
+    /// <summary>The replacements to make in a large row. Their new elements are in <see cref="Packed"/>.</summary>
     public List<Splice> Splices { get; } = [];
 
     public ByteWriter Packed { get; } = new();
@@ -56,7 +60,7 @@ internal sealed class ElementBuffers
         Elements = larger;
     }
 
-    /// <summary>An empty table with at least so many places; their number is a power of two.</summary>
+    /// <summary>Returns an empty hash table whose size is the given slot count, rounded up to a power of two.</summary>
     public int[] IndexFor(int places)
     {
         int size = (int)BitOperations.RoundUpToPowerOf2((uint)places);

@@ -5,37 +5,39 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// Reads the elements of a collection in place, in their order. They are the value of one cell (<see cref="RowCodec"/>), packed:
+/// Iterates over the elements of a collection without copying them. They are packed into the row's value (see
+/// <see cref="RowCodec"/>) as follows:
 /// <code>
-///  varint: twice the number of elements, and 1 if fields may end by themselves; then each element
+///  header        varint: 2 * element count, plus 1 if fields have TTLs; then each element
 ///  set, list     varint length | bytes                          also suggestions, series and Bloom filters
-///  hash          varint length | field | varint length | value | if fields may end: varint deadline in Unix ms, 0 for none
-///  sorted set    score f64 | varint length | member             in the order of scores, then of members bytewise
+///  hash          varint length | field | varint length | value | with TTLs: varint expiry in Unix ms, 0 for none
+///  sorted set    score f64 | varint length | member             ordered by score, then bytewise by member
 /// </code>
 /// Sets and hashes are in insertion order, unless the header has the flag of <see cref="NameOrder"/>.
 /// </summary>
 /// <remarks>
-/// Whoever changes a collection writes all of it anew (<see cref="ElementTable"/>): right for some hundred elements. A <see cref="LargeRow"/> has its elements in pages, which are read one after the other; there
-/// names and ranks are found without a look at what lies in front.
+/// A write repacks the entire collection (<see cref="ElementTable"/>), which is efficient for up to a few hundred
+/// elements. A <see cref="LargeRow"/> splits its elements into pages instead, and can seek to a name or a rank without
+/// scanning the earlier elements.
 /// </remarks>
 public ref struct ElementReader
 {
     private const int Untold = -1;
 
     private readonly LargeElements? _large;
-    private readonly TreeElements? _paged; // its leaves are read only when an element of them is
+    private readonly TreeElements? _paged; // a leaf is loaded only when one of its elements is read
     private Page? _page;
     private ReadOnlySpan<byte> _packed;
     private readonly RowKind _kind;
     private readonly bool _hasDeadlines;
     private readonly long _wallMs;
-    private int _left; // Untold: it follows from the place in the large row
-    private int _index; // on the page, of an element that was found by its name
+    private int _left; // if NotComputed, it is derived on demand from _page and _index
+    private int _index; // the index within _page of an element that was found by name
     private int _next, _nameStart, _nameLength, _valueStart, _valueLength;
 
-    /// <param name="kind">Of the row.</param>
-    /// <param name="packed">Its value; empty for a key that is not there.</param>
-    /// <param name="wallMs">Fields whose deadline is reached are passed over; 0 passes over none.</param>
+    /// <param name="kind">The type of the collection.</param>
+    /// <param name="packed">The packed value, which is empty for a missing key.</param>
+    /// <param name="wallMs">The current time, used to skip expired fields. Pass 0 to skip none.</param>
     public ElementReader(RowKind kind, ReadOnlySpan<byte> packed, long wallMs)
     {
         _packed = packed;
@@ -49,7 +51,7 @@ public ref struct ElementReader
         _left = (int)Math.Min(header >> 1, (ulong)packed.Length);
     }
 
-    /// <summary>One element, which has no header in front and no deadline.</summary>
+    /// <summary>Reads a single packed element that has no header and no expiry time.</summary>
     internal ElementReader(RowKind kind, ReadOnlySpan<byte> element)
     {
         _packed = element;
@@ -58,7 +60,7 @@ public ref struct ElementReader
     }
 
     /// <param name="row">A collection, whose elements may be in pages.</param>
-    /// <param name="wallMs">As above.</param>
+    /// <param name="wallMs">The current time, used to skip expired fields. Pass 0 to skip none.</param>
     public ElementReader(scoped in RowView row, long wallMs)
     {
         if (row.Large is not LargeRow large)
@@ -79,7 +81,7 @@ public ref struct ElementReader
         _left = _large.Count;
     }
 
-    /// <summary>How many elements the header tells of.</summary>
+    /// <summary>The element count that the header declares.</summary>
     internal int Header { get; }
 
     /// <summary>The elements are those of a large row.</summary>
@@ -87,40 +89,40 @@ public ref struct ElementReader
 
     public readonly bool IsPaged => _paged is not null;
 
-    /// <summary>Elements not visited yet, those that have ended included.</summary>
+    /// <summary>The number of elements not yet visited, including expired ones.</summary>
     public readonly int Left => _left != Untold ? _left : _large!.Count - 1 - _index - PageTree.PlaceOf(_page!).Rank;
 
-    /// <summary>Where the element lies among the packed bytes.</summary>
+    /// <summary>The offset of the current element in the packed bytes.</summary>
     public int Start { readonly get; private set; }
 
-    /// <summary>Where the next one begins; before the first, where the elements begin.</summary>
+    /// <summary>The offset of the next element. Before the first move, this is the length of the header.</summary>
     public readonly int End => _next;
 
     /// <summary>The field, the member, or the element of a list.</summary>
     public readonly ReadOnlySpan<byte> Name => _packed.Slice(_nameStart, _nameLength);
 
-    /// <summary>Of a field.</summary>
+    /// <summary>The value of the current hash field.</summary>
     public readonly ReadOnlySpan<byte> Value => _packed.Slice(_valueStart, _valueLength);
 
-    /// <summary>Of a member of a sorted set.</summary>
+    /// <summary>The score of the current sorted set member.</summary>
     public double Score { readonly get; private set; }
 
-    /// <summary>Of a field, in Unix milliseconds; 0 for none.</summary>
+    /// <summary>The expiry time of the current hash field in Unix milliseconds, or 0 if it has none.</summary>
     public long DeadlineMs { readonly get; private set; }
 
     internal readonly (int NameStart, int NameLength, int ValueStart, int ValueLength) Places => (_nameStart, _nameLength, _valueStart, _valueLength);
 
-    /// <summary>Whether some field has, or had, a deadline.</summary>
+    /// <summary>Whether the packed fields include expiry times, which may already have passed.</summary>
     public static bool HasDeadlines(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
-    /// <summary>Whether elements of a kind are found by their names, which all differ. Otherwise they have ranks only.</summary>
+    /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasNames(RowKind kind) =>
         kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom);
 
-    /// <summary>Whether any element has not ended.</summary>
+    /// <summary>Whether a packed hash has any unexpired field.</summary>
     public static bool HasLive(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
 
-    /// <summary>The elements that are still to come and have not ended.</summary>
+    /// <summary>Counts the remaining unexpired elements.</summary>
     public readonly int Count()
     {
         if (!_hasDeadlines)
@@ -138,7 +140,7 @@ public ref struct ElementReader
     /// </summary>
     public readonly void CheckMemory(long bytes) => _paged?.CheckMemory(bytes);
 
-    /// <summary>Goes on to the element of a name; false when there is none behind.</summary>
+    /// <summary>Advances to the element with a name. Returns false if no remaining element has that name.</summary>
     public bool MoveTo(ReadOnlySpan<byte> name)
     {
         if (_large is not null && HasNames(_kind))
@@ -163,7 +165,7 @@ public ref struct ElementReader
         return isThere;
     }
 
-    /// <summary>Passes over so many elements; false when there are fewer.</summary>
+    /// <summary>Skips the given number of elements. Returns false if fewer remain.</summary>
     public bool Skip(int count)
     {
         if (_paged is not null && count > 0)
@@ -207,7 +209,7 @@ public ref struct ElementReader
         return false;
     }
 
-    /// <summary>Of a sorted set: members in front of a score and a name.</summary>
+    /// <summary>Returns the number of sorted set members that sort before a score and a name.</summary>
     public readonly int RankOf(double score, ReadOnlySpan<byte> name)
     {
         if (((ElementContent?)_large ?? _paged) is { } content)
@@ -220,7 +222,8 @@ public ref struct ElementReader
     }
 
     /// <summary>
-    /// Of a series: the ranks to search for the block with a time. Fewer than all if the series is paged.
+    /// For a time series, returns the range of ranks to search for the block that contains a timestamp. Only a paged
+    /// series can narrow the range.
     /// </summary>
     public readonly (int First, int Count) RanksAround(long time) => _paged?.RanksAround(time) ?? (0, Left);
 

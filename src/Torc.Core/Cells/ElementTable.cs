@@ -5,12 +5,15 @@ using Torc.Core.Cells.Large;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// The elements of one collection while a command changes them. It opens on packed ones (<see cref="ElementReader"/>) without those that have ended, and packs what there is then. Elements that stay as they are
-/// are copied in long pieces, so a small change costs little more than a look at each element.
+/// A mutable view of one collection while a command modifies it. The table indexes the unexpired packed elements (see
+/// <see cref="ElementReader"/>), and repacks them at the end. Runs of unchanged elements are copied in bulk, so a small
+/// change costs little more than one scan.
 /// </summary>
 /// <remarks>
-/// Elements are spoken of by their places. A place stays the same until the next <see cref="Insert"/>; removed ones stay in between, and are not live.
-/// Of a <see cref="LargeRow"/> the table has only the elements that <see cref="Find"/> and <see cref="At"/> came upon, and those that were added: what is changed then is an edit of the row.
+/// Elements are addressed by their slot in the table. Slots are stable until the next <see cref="Insert"/>, because a
+/// removed element keeps its slot and is only marked as not live.
+/// For a <see cref="LargeRow"/>, the table holds only the added elements and those that <see cref="Find"/> and
+/// <see cref="At"/> have loaded, and the result is an edit of the row instead of a new value.
 /// </remarks>
 public ref struct ElementTable
 {
@@ -22,14 +25,14 @@ public ref struct ElementTable
     private readonly RowKind _kind;
     private readonly ElementBuffers _buffers;
     private readonly bool _hadDeadlines;
-    private int _moved; // the only place of a sorted set that may be out of order; None or Many
+    private int _moved; // the only slot of a sorted set that may be out of order, or None or Many
     private int _searches;
-    private int[]? _index; // by the hash of the name: a place + 1
+    private int[]? _index; // a hash table by name; each entry is slot + 1, or 0 if empty
     private readonly LargeRow? _large;
 
-    /// <param name="kind">What the collection is.</param>
-    /// <param name="packed">Its elements; empty for a new one.</param>
-    /// <param name="wallMs">Fields whose deadline is reached are left out.</param>
+    /// <param name="kind">The type of the collection.</param>
+    /// <param name="packed">The packed value, which is empty for a new collection.</param>
+    /// <param name="wallMs">The current time. Expired fields are dropped.</param>
     public ElementTable(RowKind kind, ReadOnlySpan<byte> packed, long wallMs)
     {
         _old = packed;
@@ -58,7 +61,7 @@ public ref struct ElementTable
         Count = Places;
     }
 
-    /// <summary>Opens on a large row, of which it takes what it needs.</summary>
+    /// <summary>Opens a large row, whose elements are loaded into the table on demand.</summary>
     public ElementTable(LargeRow large)
     {
         _large = large;
@@ -68,15 +71,15 @@ public ref struct ElementTable
         Count = large.Count;
     }
 
-    /// <summary>It is an edit of a large row.</summary>
+    /// <summary>Whether the table edits a large row, and therefore holds only some of the elements.</summary>
     public readonly bool IsPartial => _large is not null;
 
     public readonly bool IsPaged => _large?.Paged is not null;
 
-    /// <summary>Places that are or were taken.</summary>
+    /// <summary>The number of used slots, including those of removed elements.</summary>
     public int Places { readonly get; private set; }
 
-    /// <summary>Live elements.</summary>
+    /// <summary>The number of live elements in the collection.</summary>
     public int Count { readonly get; private set; }
 
     public readonly bool IsLive(int place) => _buffers.Elements[place].NameLength >= 0;
@@ -89,7 +92,7 @@ public ref struct ElementTable
 
     public readonly long DeadlineMs(int place) => _buffers.Elements[place].DeadlineMs;
 
-    /// <summary>The place of a live element; -1 when there is none.</summary>
+    /// <summary>Returns the slot of the live element with a name, or -1 if there is none.</summary>
     public int Find(scoped ReadOnlySpan<byte> name)
     {
         if (_index is null && Places >= IndexedFrom && ++_searches > SearchesBeforeIndex)
@@ -98,13 +101,22 @@ public ref struct ElementTable
         return found < 0 && _large is not null && _large.Elements.TryFind(name, out FoundElement large) ? Take(large) : found;
     }
 
-    /// <summary>The place of the element that had a rank when the table was opened; -1 when it was removed.</summary>
+    /// <summary>
+    /// Returns the slot of the element that had this rank when the table was opened. For a large row, returns -1 if the
+    /// element has been removed.
+    /// </summary>
     public int At(int rank) => _large is null ? rank : Take(_large.Elements.Find(rank));
 
-    /// <summary>Adds an element behind the others; its name must be new, but in a list. The order of a sorted set comes when it is packed.</summary>
-    public void Add(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0) => Put(Places, name, value, score, deadlineMs);
+    /// <summary>
+    /// Appends an element. Its name must be unique, except in a list. A sorted set is sorted later, when it is packed.
+    /// </summary>
+    public void Add(
+        scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0) =>
+        Put(Places, name, value, score, deadlineMs);
 
-    /// <summary>Puts an element into a list, in front of a place. In a large one that is a rank of when the table was opened.</summary>
+    /// <summary>
+    /// Inserts a list element before a slot. For a large list, pass a rank as of the time the table was opened.
+    /// </summary>
     public void Insert(int place, scoped ReadOnlySpan<byte> name)
     {
         Put(_large is null ? place : Places, name, default, 0, 0);
@@ -121,7 +133,15 @@ public ref struct ElementTable
             Array.Copy(elements, place, elements, place + 1, Places - place);
             _index = null;
         }
-        elements[place] = new Element { NameStart = Keep(name), NameLength = name.Length, ValueStart = Keep(value), ValueLength = value.Length, Score = score + 0.0, DeadlineMs = deadlineMs }; // -0 becomes 0
+        elements[place] = new Element
+        {
+            NameStart = Keep(name),
+            NameLength = name.Length,
+            ValueStart = Keep(value),
+            ValueLength = value.Length,
+            Score = score + 0.0, // turns -0 into 0
+            DeadlineMs = deadlineMs
+        };
         Places++;
         Count++;
         Move(place);
@@ -147,7 +167,7 @@ public ref struct ElementTable
         element.ValueLength = value.Length;
     }
 
-    /// <summary>Of a list.</summary>
+    /// <summary>Replaces the content of a list element.</summary>
     public readonly void SetName(int place, scoped ReadOnlySpan<byte> name)
     {
         ref Element element = ref Changed(place);
@@ -173,7 +193,7 @@ public ref struct ElementTable
         for (int place = 0; _kind == RowKind.Hash && place < Places && !hasDeadlines; place++)
             hasDeadlines = IsLive(place) && _buffers.Elements[place].DeadlineMs != 0;
         ElementWriter.Header(to, Count, hasDeadlines);
-        int from = 0, end = 0; // of what is to be copied as it is
+        int from = 0, end = 0; // the current run of unchanged bytes
         for (int place = 0; place < Places; place++)
         {
             ref readonly Element element = ref _buffers.Elements[place];
@@ -193,9 +213,9 @@ public ref struct ElementTable
         to.Write(_old[from..end]);
     }
 
-    /// <summary>What was changed, as an edit of the large row.</summary>
-    /// <param name="version">Of the change.</param>
-    /// <param name="deadlineMs">Of the key; 0: none.</param>
+    /// <summary>Returns the changes as an edit of the large row.</summary>
+    /// <param name="version">The version of the write.</param>
+    /// <param name="deadlineMs">The key's expiry time, or 0 for none.</param>
     public readonly LargeEdit PackEdit(Version version, long deadlineMs)
     {
         LargeEdit edit = _large!.Edit;
@@ -229,11 +249,11 @@ public ref struct ElementTable
         return edit;
     }
 
-    /// <summary>Refuses a command on a paged collection if so many more places would take too much memory.</summary>
+    /// <summary>Refuses a command on a paged collection if the additional slots would take too much memory.</summary>
     public readonly void CheckRoomFor(int places) =>
         _large?.Elements.CheckMemory((((long)Places + places) * Unsafe.SizeOf<Element>()) + _buffers.Added.Length);
 
-    /// <summary>Gives the buffers back.</summary>
+    /// <summary>Returns the buffers to the pool.</summary>
     public void Dispose()
     {
         _buffers.Clear();
@@ -251,7 +271,7 @@ public ref struct ElementTable
         return -1;
     }
 
-    /// <summary>An element of a large row gets a place, if it has none.</summary>
+    /// <summary>Copies an element of a large row into a new slot. Returns -1 if the element has been removed.</summary>
     private int Take(scoped in FoundElement found)
     {
         CheckRoomFor(places: 1);
@@ -262,7 +282,7 @@ public ref struct ElementTable
         ref Element element = ref _buffers.Elements[Places];
         element = new Element
         {
-            End = int.MaxValue, // it is as it was
+            End = int.MaxValue, // any positive value means unchanged
             OldPlace = found.Place,
             OldLength = packed.Length,
             NameStart = Keep(one.Name),
@@ -300,7 +320,10 @@ public ref struct ElementTable
         return ref element;
     }
 
-    /// <summary>New bytes lie in the buffer; their places are told by negative numbers.</summary>
+    /// <summary>
+    /// Copies bytes to the buffer of added data. Returns the complement of their offset, which is negative to
+    /// distinguish it from an offset into the original value.
+    /// </summary>
     private readonly int Keep(scoped ReadOnlySpan<byte> bytes)
     {
         int start = _buffers.Added.Length;
@@ -344,7 +367,10 @@ public ref struct ElementTable
 
     private void Move(int place) => _moved = _moved == None ? place : Many;
 
-    /// <summary>Merges runs that are in order already: the old elements nearly always are one, and the new ones come behind.</summary>
+    /// <summary>
+    /// A natural merge sort. It is fast here because the old elements nearly always form one sorted run, followed by
+    /// the new elements.
+    /// </summary>
     private void Sort()
     {
         if (_moved >= 0 && Count == Places)
@@ -375,7 +401,7 @@ public ref struct ElementTable
         _index = null;
     }
 
-    /// <summary>Brings one element to where it belongs among the others, which are in order.</summary>
+    /// <summary>Moves one element to its sorted position. All other elements must be in order.</summary>
     private void Settle(int place)
     {
         Element[] elements = _buffers.Elements;

@@ -2,20 +2,20 @@ using System.Buffers.Binary;
 
 namespace Torc.Core.Cells;
 
-/// <summary>Writes the parts that <see cref="ElementReader"/> draws.</summary>
+/// <summary>Writes a collection in the packed format that <see cref="ElementReader"/> documents.</summary>
 public static class ElementWriter
 {
-    /// <summary>What packed elements begin with.</summary>
+    /// <summary>Writes the header that precedes the elements.</summary>
     public static void Header(ByteWriter to, int count, bool hasDeadlines = false) => Varint.Write(to, (ulong)count << 1 | (hasDeadlines ? 1UL : 0UL));
 
-    /// <summary>An element of a list or a set; the name or the value of a field.</summary>
+    /// <summary>Writes an element of a list or a set, or the name or the value of a hash field.</summary>
     public static void Bytes(ByteWriter to, ReadOnlySpan<byte> bytes)
     {
         Varint.Write(to, (ulong)bytes.Length);
         to.Write(bytes);
     }
 
-    /// <summary>A member of a sorted set.</summary>
+    /// <summary>Writes a sorted set member with its score.</summary>
     public static void Scored(ByteWriter to, double score, ReadOnlySpan<byte> member)
     {
         BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), score);

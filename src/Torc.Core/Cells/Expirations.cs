@@ -2,13 +2,15 @@ namespace Torc.Core.Cells;
 
 /// <summary>The parts of a row that have expired.</summary>
 /// <param name="Fields">The number of expired hash fields; 0 if the key's own TTL has passed.</param>
-/// <param name="EndsKey">Nothing is left of the key.</param>
+/// <param name="EndsKey">
+/// Whether the entire key has expired, either by its own TTL or because all its fields have.
+/// </param>
 public readonly record struct ExpiredParts(int Fields, bool EndsKey)
 {
     public bool IsNone => Fields == 0 && !EndsKey;
 }
 
-/// <summary>What of a row has reached its deadline and is still stored: the key, or fields of a hash.</summary>
+/// <summary>Finds and removes data that has expired but is still stored: an entire key, or fields of a hash.</summary>
 public static class Expirations
 {
     public static bool MayCome(in RowView row) => row.HasDeadline || row.HasFieldDeadlines;
@@ -35,7 +37,7 @@ public static class Expirations
         return earliest;
     }
 
-    /// <summary>The value without them.</summary>
+    /// <summary>Returns the value without its expired fields.</summary>
     public static ReadOnlySpan<byte> ValueLeft(scoped in RowView row, long wallMs)
     {
         if (!HasEndedFields(row, wallMs))
@@ -47,7 +49,9 @@ public static class Expirations
         return packed.Written.ToArray();
     }
 
-    /// <summary>Writes the row anew without them.</summary>
+    /// <summary>
+    /// Rewrites the row without its expired fields, or writes a tombstone if the entire key has expired.
+    /// </summary>
     public static void WriteLeft(ByteWriter to, Version version, in RowView row, long wallMs)
     {
         if (row.HasEnded(wallMs))

@@ -6,7 +6,8 @@ namespace Torc.Core.Cells;
 /// </summary>
 /// <remarks>
 /// It is stored as a request ID (<see cref="RowChanges"/>) of a node that cannot exist, so edits, manifests and
-/// tombstones carry it. That ID looks ancient, so a new row drops it like any expired ID, and appends its own.
+/// tombstones carry it. That ID has a very old timestamp, so a new row drops it like any expired ID, and appends its
+/// own lineage. A site is a data center.
 /// <code>
 /// node 0xFFFC | 1 u64 | length | origin u64 | writer u32 |
 /// for each site: site u32, written u64, touched u64, count u32
@@ -26,14 +27,16 @@ public sealed class Lineage
     /// <summary>The local writes of one data center.</summary>
     /// <param name="Site">A hash of the data center's name.</param>
     /// <param name="Written">The timestamp of the last write that changed the key.</param>
-    /// <param name="Touched">The same, but including writes that only stored the row again.</param>
+    /// <param name="Touched">
+    /// The timestamp of the last write, including writes that stored the row again unchanged.
+    /// </param>
     /// <param name="Count">The number of writes that changed the key. It wraps around.</param>
     private readonly record struct Entry(uint Site, ulong Written, ulong Touched, uint Count);
 
     /// <summary>Writes up to this timestamp have expired, or were flushed, evicted or deleted everywhere.</summary>
     public ulong Origin { get; private set; }
 
-    /// <summary>The data center that wrote the row at a local level, or <see cref="AllSites"/>.</summary>
+    /// <summary>The data center that wrote the row at a local consistency level, or <see cref="AllSites"/>.</summary>
     public uint Writer { get; set; }
 
     public static bool IsIn(in RowView row) => RowChanges.TryFind(row.Changes, Id, out _);
@@ -49,7 +52,7 @@ public sealed class Lineage
     }
 
     /// <summary>Loads a row's lineage. A row without one starts a new lineage.</summary>
-    /// <param name="row">Any row, or the absent one.</param>
+    /// <param name="row">The row, which may be absent.</param>
     /// <param name="collectedUpTo">The GC watermark, which stands in for a missing tombstone.</param>
     public void Load(in RowView row, ulong collectedUpTo = 0)
     {

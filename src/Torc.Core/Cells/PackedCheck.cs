@@ -4,12 +4,13 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// Tells whether bytes from outside are a collection or a stream as commands pack them. Everybody else trusts a stored value, and takes a malformed one for a bug.
+/// Validates that untrusted bytes are a correctly packed collection or stream. All other code trusts stored values, and
+/// treats a malformed value as a bug.
 /// </summary>
 public static class PackedCheck
 {
-    /// <param name="kind">Of a collection, or <see cref="RowKind.Stream"/>.</param>
-    /// <param name="packed">May be anything.</param>
+    /// <param name="kind">A collection type, or <see cref="RowKind.Stream"/>.</param>
+    /// <param name="packed">The untrusted bytes.</param>
     public static bool IsRight(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         try
@@ -18,7 +19,7 @@ public static class PackedCheck
         }
         catch (InvariantException)
         {
-            return false; // The readers never look behind their bytes: this is how they say so.
+            return false; // The readers throw this exception instead of reading out of bounds.
         }
     }
 
@@ -33,14 +34,16 @@ public static class PackedCheck
         ulong count = 0;
         for (; elements.MoveNext(); count++, before = elements)
         {
-            bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
+            bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score
+                || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
             isInOrder &= !isByName || count == 0 || NameOrder.Compare(before.Name, elements.Name) < 0;
             if (!isInOrder || double.IsNaN(elements.Score))
                 return false;
             if (ElementReader.HasNames(kind))
                 names.Add((StableHash.Hash64(elements.Name), elements.Places.NameStart, elements.Places.NameLength));
         }
-        return count > 0 && count == told && elements.End == packed.Length && (kind == RowKind.Hash || !ElementReader.HasDeadlines(packed.Span)) && AreDistinct(names, packed);
+        return count > 0 && count == told && elements.End == packed.Length
+            && (kind == RowKind.Hash || !ElementReader.HasDeadlines(packed.Span)) && AreDistinct(names, packed);
     }
 
     private static bool AreDistinct(List<(ulong Hash, int Start, int Length)> names, ReadOnlyMemory<byte> packed)
@@ -54,7 +57,9 @@ public static class PackedCheck
         return true;
 
         int Compare((ulong Hash, int Start, int Length) left, (ulong Hash, int Start, int Length) right) =>
-            left.Hash != right.Hash ? left.Hash.CompareTo(right.Hash) : packed.Span.Slice(left.Start, left.Length).SequenceCompareTo(packed.Span.Slice(right.Start, right.Length));
+            left.Hash != right.Hash
+                ? left.Hash.CompareTo(right.Hash)
+                : packed.Span.Slice(left.Start, left.Length).SequenceCompareTo(packed.Span.Slice(right.Start, right.Length));
     }
 
     private static bool IsStream(in StreamView stream)
@@ -72,8 +77,8 @@ public static class PackedCheck
         return count == stream.Count && lastBlock == stream.LastBlock && last <= stream.LastId && AreGroups(stream.GroupList);
     }
 
-    /// <param name="block">Of a stream.</param>
-    /// <param name="last">The id of the entry in front of it; then that of its own last one.</param>
+    /// <param name="block">The stream block to validate.</param>
+    /// <param name="last">On entry, the last ID before the block. On return, the last ID in the block.</param>
     internal static bool IsBlock(in StreamBlock block, ref StreamId last)
     {
         if (block.FirstId <= last)

@@ -3,18 +3,19 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// One cell: a view into a row's bytes. Its name is (kind, sub-key), and cells lie in that order. A cell is visible only while the base has its kind. One that outlives
-/// a concurrent change of kind stays in the row, unseen: to drop it would make merges depend on their order.
+/// A view of one cell, which is a separately versioned part of a row. Cells are identified and sorted by their key:
+/// (kind, sub-key). A cell is visible only while the row has the same kind. A cell that survives a concurrent change of
+/// the row's kind is hidden instead of dropped, because dropping it would make merges order-dependent.
 /// </summary>
 public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Version version, bool isTombstone, ReadOnlySpan<byte> value)
 {
-    /// <summary>By kind, the hash of the place of a cell that has no sub-key and is no tombstone.</summary>
+    /// <summary>For each kind, the precomputed key hash of a value cell: a live cell with no sub-key.</summary>
     private static readonly ulong[] WholePlaces =
         [.. Enumerable.Range(0, RowCodec.KindMask + 1).Select(static kind => StableHash.Hash64([], (ulong)kind << 1))];
 
     public RowKind Kind { get; } = kind;
 
-    /// <summary>Empty where the cell is all of a value.</summary>
+    /// <summary>Empty if the cell holds the entire value.</summary>
     public ReadOnlySpan<byte> SubKey { get; } = subKey;
 
     public Version Version { get; } = version;
@@ -24,19 +25,22 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
     /// <summary>Empty for a tombstone.</summary>
     public ReadOnlySpan<byte> Value { get; } = value;
 
-    /// <summary>It holds all that a key of this kind has: a string's bytes, or the packed elements of a collection (<see cref="ElementReader"/>).</summary>
+    /// <summary>
+    /// Whether this cell holds the entire value of a row of this kind: a string's bytes, or a collection's packed
+    /// elements (<see cref="ElementReader"/>).
+    /// </summary>
     internal bool IsValueOf(RowKind kind) => Kind == kind && kind != RowKind.None && SubKey.IsEmpty && !IsTombstone;
 
     /// <summary>Order of cells within a row: by kind, then bytewise by sub-key.</summary>
     internal static int ComparePlaces(in RowCell left, in RowCell right)
     {
-        int order = ((byte)left.Kind).CompareTo((byte)right.Kind); // the enumeration's own boxes both
+        int order = ((byte)left.Kind).CompareTo((byte)right.Kind); // Enum.CompareTo would box both operands
         return order != 0 ? order : left.SubKey.SequenceCompareTo(right.SubKey);
     }
 
     /// <summary>
-    /// Order of contents at one place: by version. The protocol never makes two contents with one version. Should there be any, replicas still agree: a tombstone wins,
-    /// then the bytewise greater value.
+    /// Orders two cells with the same key by version. The protocol never gives different contents the same version, but
+    /// ties are broken anyway so that replicas converge: a tombstone wins, and then the bytewise greater value.
     /// </summary>
     internal static int CompareContents(in RowCell left, in RowCell right)
     {
@@ -53,7 +57,9 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
 
     internal static ulong PlaceOfWhole(RowKind kind) => WholePlaces[(int)kind];
 
-    /// <summary>What this cell adds to the row's digest: place, version and whether it is a tombstone, never the value.</summary>
+    /// <summary>
+    /// This cell's contribution to the row's digest. It covers the key, version and tombstone flag, but not the value.
+    /// </summary>
     internal ulong Digest()
     {
         ulong hash = StableHash.Hash64(SubKey, (ulong)Kind << 1 | (IsTombstone ? 1UL : 0UL));

@@ -3,30 +3,38 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells;
 
-/// <summary>What names one change of a key, whoever runs it and how often: the node that took it from its client, and a number that is new there.</summary>
+/// <summary>
+/// Identifies one update of a key across retries and coordinators. It consists of the node that received the command
+/// and a number that is unique on that node.
+/// </summary>
 /// <param name="Node">The node's id, or <see cref="ByClient"/>, or <see cref="ByVersion"/>.</param>
-/// <param name="Number">A stamp of that node's clock, so that its age shows; a hash of the client's own name for <see cref="ByClient"/>.</param>
+/// <param name="Number">
+/// A timestamp from that node's clock, which also gives the request's age. For <see cref="ByClient"/>, it is a hash of
+/// the ID that the client supplied.
+/// </param>
 public readonly record struct RequestId(ushort Node, ulong Number)
 {
-    /// <summary>In the place of a node: a client named the change.</summary>
+    /// <summary>A reserved node ID which means that the client supplied the request ID.</summary>
     public const ushort ByClient = ushort.MaxValue;
 
-    /// <summary>In the place of a node: a plain write, which has no name but its version.</summary>
+    /// <summary>
+    /// A reserved node ID for a plain write (such as an unconditional SET), which is identified by its version.
+    /// </summary>
     public const ushort ByVersion = ushort.MaxValue - 1;
 
     public static RequestId None => default;
 
-    /// <summary>A plain write on top of which a change was made.</summary>
+    /// <summary>Returns the ID under which an update records the plain write that it is based on.</summary>
     public static RequestId OfWrite(Version version) => new(ByVersion, StableHash.Combine(version.Stamp, version.ActorValue) | 1);
 
-    /// <summary>The number says when the change began.</summary>
+    /// <summary>Whether the number is the timestamp at which the request started.</summary>
     public bool HasTime => Node < ByVersion;
 
     public bool IsNone => Number == 0;
 }
 
-/// <summary>One change that is in a row, and what its client is told.</summary>
-/// <param name="writtenMs">Wall clock when it was written.</param>
+/// <summary>A request that has been applied to a row, with the reply for its client.</summary>
+/// <param name="writtenMs">The wall-clock time of the write.</param>
 public readonly ref struct RowChange(RequestId name, long writtenMs, ReadOnlySpan<byte> answer)
 {
     public RequestId Name { get; } = name;
@@ -37,15 +45,21 @@ public readonly ref struct RowChange(RequestId name, long writtenMs, ReadOnlySpa
 }
 
 /// <summary>
-/// The changes that a row names, each with its answer: whoever runs one again, after its first coordinator died or was outranked, learns here that it counts. They belong to
-/// the row's version, are replaced with it and never merged.
+/// Encodes the request IDs that a row records, each with its reply. When an update is retried because its coordinator
+/// failed or was superseded, the retry finds its ID here and is not applied twice. The list belongs to the row's
+/// version: a newer version replaces it, and lists are never merged.
 /// </summary>
-/// <remarks><c>node u16 | number u64 | unless the number tells: written ms u64 | varint length | answer</c>, one behind the other.</remarks>
+/// <remarks>
+/// Each entry is <c>node u16 | number u64 | written ms u64, unless the number is a timestamp | varint length |
+/// reply</c>.
+/// </remarks>
 public static class RowChanges
 {
     private const int IdBytes = sizeof(ushort) + sizeof(ulong);
 
-    /// <summary>Appends a change. The answer gets the tag of the attempt, if one is given.</summary>
+    /// <summary>
+    /// Appends an entry. If an attempt is given, the reply is tagged with it (see <see cref="RecordedReply"/>).
+    /// </summary>
     public static void Write(ByteWriter to, in RowChange change, Version attempt = default)
     {
         to.WriteUInt16(change.Name.Node);
@@ -58,7 +72,7 @@ public static class RowChanges
         to.Write(change.Answer);
     }
 
-    /// <summary>Takes the first change off; false at the end, or when what is left is none.</summary>
+    /// <summary>Consumes the first entry. Returns false at the end, or if the entry is malformed.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryRead(scoped ref ReadOnlySpan<byte> changes, out RowChange change)
     {
@@ -82,7 +96,7 @@ public static class RowChanges
         return true;
     }
 
-    /// <summary>Whether a change is in the row, and its answer.</summary>
+    /// <summary>Looks up a request ID, and returns its recorded reply.</summary>
     public static bool TryFind(ReadOnlySpan<byte> changes, RequestId name, out ReadOnlySpan<byte> answer)
     {
         while (TryRead(ref changes, out RowChange change))
@@ -96,13 +110,16 @@ public static class RowChanges
         return false;
     }
 
-    /// <summary>False: the change is not in the row. Far quicker than <see cref="TryFind"/> among many.</summary>
+    /// <summary>
+    /// Returns false if the ID is certainly absent. For a long list, this is much faster than <see cref="TryFind"/>.
+    /// </summary>
     public static bool MayName(ReadOnlySpan<byte> changes, RequestId name)
     {
         Span<byte> bytes = stackalloc byte[IdBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, name.Node);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], name.Number);
-        // The search goes by the first and the last byte, and the first byte of the number differs most between names.
+        // Search for the number alone first. IndexOf filters by the first and last byte of its pattern, and the
+        // number's first byte varies the most between IDs.
         return changes.IndexOf(bytes[sizeof(ushort)..]) >= 0 && changes.IndexOf(bytes) >= 0;
     }
 

@@ -3,30 +3,38 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// The one encoding of a row, for wire, disk and hash (docs/internals/formats/row.md). It travels beside its greatest version
-/// <c>max</c>, and every version equal to max is left out. Integers are little-endian; a varint is LEB128, shortest form.
+/// The encoding of a row on the wire, on disk and for hashing (docs/internals/formats/row.md). A row has a base (the
+/// version and type of its last full overwrite), an expiry, and cells that hold the value. Its greatest version,
+/// <c>max</c>, is stored separately, and versions equal to max are omitted. Integers are little-endian, and a varint is
+/// LEB128 in its shortest form.
 /// <code>
-///  flags     base version       expiry version     deadline           extension        changes          cells
-/// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
-/// | 1 byte | 16, if explicit  | 16, if explicit  | varint, if any   | if kind is 6   | if it has any  | short: value | general: below |
-/// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
-///  flags:  bits 0-2 kind of the base      bits 3-4 base version: 0 none, 1 = max, 2 explicit, 3 = max, and the row names changes
+///  flags     base version      expiry version    expiry time      extension      request IDs   cells
+/// +--------+-----------------+-----------------+----------------+--------------+-------------+------------------+
+/// | 1 byte | 16, if explicit | 16, if explicit | varint, if any | if kind is 6 | if any      | short or general |
+/// +--------+-----------------+-----------------+----------------+--------------+-------------+------------------+
+///  flags:  bits 0-2 kind of the base
+///          bits 3-4 base version: 0 none, 1 = max, 2 explicit, 3 = max and the row has request IDs
 ///          bits 5-6 expiry version: 0 none, 1 = max, 2 = base version, 3 explicit     bit 7 general form
 ///
-///  short form    one cell of the kind, without sub-key, at version max: its value is the rest. A delete: no cells, no more bytes.
+///  short form    the remaining bytes are the value of the only cell, which has the base's kind, no sub-key and
+///                version max. A delete has no cells and no further bytes.
 ///  general form  varint count, then each cell in ascending order of (kind, sub-key):
 /// +--------+------------------+----------------+---------+------------------------+--------+
 /// | 1 byte | 16, if explicit  | varint length  | sub-key | varint length, unless  | value  |
 /// |        | cell version     |                |         | tombstone              |        |
 /// +--------+------------------+----------------+---------+------------------------+--------+
-///  cell flags: bits 0-2 kind of the cell  bit 3 tombstone  bits 4-5 version: 0 = max, 1 = base version, 2 explicit  bit 6 adds 8 to the kind
-///  version:    stamp (8), actor (8)
-///  extension:  a varint. Odd: kind x 2 + 1, of a kind above 7. Even: flags x 8 + marks x 2, of a string with attributes; its CAS (8, not 0) follows
-///  changes:    varint length, then RowChanges. In the general form they are a cell of kind 0, at the version that they belong to.
+///  cell flags:  bits 0-2 kind of the cell     bit 3 tombstone
+///               bits 4-5 version: 0 = max, 1 = base version, 2 explicit     bit 6 adds 8 to the kind
+///  version:     timestamp u64, actor u64
+///  extension:   a varint. If odd, it is kind * 2 + 1, for a kind above 7. If even, it is flags * 8 + marks * 2,
+///               for a string with memcached attributes, and a nonzero CAS u64 follows.
+///  request IDs: varint length, then RowRequestIds. The general form stores them as a cell of kind 0 instead,
+///               with the version of the write that recorded them.
 /// </code>
-/// A SET without expiry costs one byte beyond its value. Canonical: a row has one encoding, because the first form and
-/// tag that fits must be used, nothing covered by the base is kept, and some component has version max. An absent
-/// row is (None, no bytes). A fixed layout would read a little faster, but this is what fills memory and disk.
+/// A SET without a TTL costs one byte beyond its value. The encoding is canonical, because the first applicable form
+/// and tag must be used, nothing that the base supersedes is kept, and some component has version max. An absent row
+/// has version None and no bytes. A fixed layout would decode slightly faster, but size matters more because rows
+/// dominate memory and disk use.
 /// </summary>
 internal static class RowCodec
 {
@@ -38,14 +46,16 @@ internal static class RowCodec
     public const int BaseNone = 0, BaseAtMax = 1, BaseExplicit = 2, BaseAtMaxWithChanges = 3;
     public const int ExpiryNone = 0, ExpiryAtMax = 1, ExpiryAtBase = 2, ExpiryExplicit = 3;
 
-    /// <summary>The flags of what a plain SET leaves: a string at version max, without expiry. All that follows is its value.</summary>
+    /// <summary>
+    /// The flags byte after a plain SET: a string at version max with no expiry. The value follows directly.
+    /// </summary>
     public const byte PlainString = (byte)RowKind.String | BaseAtMax << BaseTagShift;
 
     public const byte CellTombstone = 0x08;
     public const int CellTagShift = 4;
     public const int CellAtMax = 0, CellAtBase = 1, CellExplicit = 2;
 
-    /// <summary>In the place of a base's kind: the extension tells.</summary>
+    /// <summary>In the kind bits of the flags, this value means that the extension holds the actual kind.</summary>
     private const int ExtendedKind = (int)RowKind.Counter;
 
     private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Bloom;
@@ -68,7 +78,8 @@ internal static class RowCodec
             : ExpiryExplicit;
         Check.Deep(head.Kind != RowKind.Counter && (head.Item.IsNone || head.Kind == RowKind.String));
         bool isLater = (int)head.Kind >= LaterKinds;
-        to.WriteByte((byte)((head.Item.IsNone && !isLater ? (int)head.Kind : ExtendedKind) | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
+        to.WriteByte((byte)((head.Item.IsNone && !isLater ? (int)head.Kind : ExtendedKind)
+            | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
         if (baseTag == BaseExplicit)
             WriteVersion(to, head.Base);
         if (expiryTag == ExpiryExplicit)
@@ -86,7 +97,8 @@ internal static class RowCodec
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
     {
         int tag = cell.Version == head.Max ? CellAtMax : cell.Version == head.Base ? CellAtBase : CellExplicit;
-        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= LaterKinds ? CellOfLaterKind : 0) | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
+        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= LaterKinds ? CellOfLaterKind : 0)
+            | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
         if (tag == CellExplicit)
             WriteVersion(to, cell.Version);
         Varint.Write(to, (ulong)cell.SubKey.Length);
@@ -97,7 +109,7 @@ internal static class RowCodec
         to.Write(cell.Value);
     }
 
-    /// <summary>Reads flags, versions and deadline; false when they are not canonical. Cells are left in the reader.</summary>
+    /// <summary>Reads everything before the cells. Returns false if the encoding is not canonical.</summary>
     public static bool TryReadHead(scoped ref ByteReader from, Version max, out RowHead head, out bool isGeneral, out ReadOnlySpan<byte> changes)
     {
         changes = default;
@@ -154,7 +166,9 @@ internal static class RowCodec
         return ReadVersion(ref from);
     }
 
-    /// <summary>Reads one cell; false when it is not canonical by itself (order is the caller's to check).</summary>
+    /// <summary>
+    /// Reads one cell. Returns false if it is not canonical. The caller must check the order of cells.
+    /// </summary>
     public static bool TryReadCell(scoped ref ByteReader from, scoped in RowHead head, out RowCell cell)
     {
         byte flags = from.ReadByte();

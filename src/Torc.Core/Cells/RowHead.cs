@@ -1,22 +1,26 @@
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// Everything of a row but its cells: the greatest version anywhere in it, its base and its expiry.
+/// A row's metadata, without the cells that hold its value. The base is the last write that replaced the entire row,
+/// such as a SET or a DEL. The expiry has a separate version.
 /// </summary>
-/// <param name="Max">Greatest version of any component. Versions equal to it are left out of the bytes.</param>
+/// <param name="Max">The greatest version of any component. The encoding omits versions that are equal to it.</param>
 /// <param name="Base">The base's version; <see cref="Version.None"/> when the row is a delta without a base.</param>
-/// <param name="Kind">The base's kind; <see cref="RowKind.None"/> with a base is a delete.</param>
+/// <param name="Kind">The base's data type. A base of kind <see cref="RowKind.None"/> is a delete.</param>
 /// <param name="Expiry">The expiry's version; None when the row has no expiry.</param>
-/// <param name="DeadlineMs">Unix milliseconds; 0 takes an older deadline away (PERSIST).</param>
-/// <param name="Item">The base's attributes; only a string has any.</param>
+/// <param name="DeadlineMs">The expiry time in Unix milliseconds. 0 clears an older expiry time (PERSIST).</param>
+/// <param name="Item">The memcached attributes, which only a string can have.</param>
 public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, Version Expiry, long DeadlineMs, ItemAttributes Item = default)
 {
     /// <summary>
-    /// The one rule of what a base drops: a delete covers its own version too, a base with a kind only lower ones.
+    /// Whether the base supersedes a cell or an expiry with this version. Every base supersedes lower versions, and a
+    /// delete also supersedes its own version.
     /// </summary>
     public bool Covers(Version version) => Kind == RowKind.None ? version <= Base : version < Base;
 
-    /// <summary>Order of bases: by version; at the same version a delete is the greatest, else the greater kind, else the one with attributes.</summary>
+    /// <summary>
+    /// Orders bases by version. On a tie, a delete wins, then the greater kind, and then the greater attributes.
+    /// </summary>
     internal static int CompareBases(in RowHead left, in RowHead right)
     {
         int order = left.Base.CompareTo(right.Base);
@@ -29,7 +33,9 @@ public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, V
         return right.Kind == RowKind.None ? -1 : left.Kind.CompareTo(right.Kind);
     }
 
-    /// <summary>Order of expiries: by version; at the same version the later deadline, so that merging stays a join.</summary>
+    /// <summary>
+    /// Orders expiries by version. On a tie, the later expiry time wins, so that merges are order-independent.
+    /// </summary>
     internal static int CompareExpiries(in RowHead left, in RowHead right)
     {
         int order = left.Expiry.CompareTo(right.Expiry);

@@ -1,6 +1,9 @@
 namespace Torc.Core.Cells;
 
-/// <summary>What a row's base says the key holds. Persisted and sent: the numbers are frozen.</summary>
+/// <summary>
+/// The data type of a row, or of a cell (a separately versioned part of a row). The numbers are persisted and sent to
+/// peers, so they must not change.
+/// </summary>
 public enum RowKind : byte
 {
     /// <summary>Deleted or never written.</summary>
@@ -11,20 +14,25 @@ public enum RowKind : byte
     SortedSet = 4,
     List = 5,
 
-    /// <summary>Of cells only. As a base this number says that the kind follows: a later one, or a string with <see cref="ItemAttributes"/>.</summary>
+    /// <summary>
+    /// A cell that holds one coordinator's share of a counter. No row has this type, so the row encoding reuses the
+    /// number as an escape for a kind above 7 or a string with <see cref="ItemAttributes"/>.
+    /// </summary>
     Counter = 6,
     Stream = 7,
 
-    /// <summary>The value is compact JSON text. Such a row is always kept in one piece.</summary>
+    /// <summary>A document as compact JSON text. It is always stored contiguously.</summary>
     Json = 8,
 
-    /// <summary>Words to complete what a user types, packed as a list.</summary>
+    /// <summary>An autocomplete dictionary (FT.SUGADD), packed as a list.</summary>
     Suggestions = 9,
 
-    /// <summary>Samples in time, in blocks that are packed as a list.</summary>
+    /// <summary>A time series, in blocks of samples that are packed as a list.</summary>
     Series = 10,
 
-    /// <summary>Of cells only: the concurrent values of a string that one coordinator wrote.</summary>
+    /// <summary>
+    /// A cell that holds the concurrent string values that one coordinator wrote. No row has this type.
+    /// </summary>
     Sibling = 11,
 
     /// <summary>A Bloom filter, in blocks that are packed as a list. It exists from cluster level 7 on.</summary>

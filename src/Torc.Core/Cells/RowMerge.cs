@@ -5,31 +5,36 @@ namespace Torc.Core.Cells;
 /// <summary>How the result of a merge relates to its inputs; the caller copies only when it must.</summary>
 public enum MergeOutcome
 {
-    /// <summary>Right adds nothing: the result is left.</summary>
+    /// <summary>The right row adds nothing, so the result is the left row.</summary>
     KeptLeft,
 
-    /// <summary>The result is right, and differs from left.</summary>
+    /// <summary>The result is the right row, which differs from the left row.</summary>
     TookRight,
 
-    /// <summary>The result is neither, and was written.</summary>
+    /// <summary>The result differs from both inputs, and was written to the output buffer.</summary>
     Combined,
 }
 
 /// <summary>
-/// The join of two rows: the greater base, without what it covers, then cell by cell and for the expiry the greater
-/// version. Commutative, associative and idempotent, so replicas that saw the same writes in any order, any number of
-/// times, hold the same bytes. It is a join because coverage only grows with the order of bases, so that dropping
-/// covered parts before or after taking the greater ones gives the same row.
+/// Merges two rows as a CRDT join. It takes the greater base (the last full overwrite or delete), drops everything that
+/// this base covers (supersedes), and then takes the newer version of the expiry and of each cell (a separately
+/// versioned part of the value).
+/// The merge is commutative, associative and idempotent, so replicas that have received the same writes hold the same
+/// bytes, regardless of order and duplicates. This holds because a greater base covers everything that a lesser base
+/// does, so it makes no difference when covered data is dropped.
 /// </summary>
 public static class RowMerge
 {
-    /// <summary>Merges; appends to <paramref name="into"/> only for <see cref="MergeOutcome.Combined"/>. <paramref name="max"/> is the result's greatest version in each case.</summary>
+    /// <summary>
+    /// Merges two rows, appending to <paramref name="into"/> only for <see cref="MergeOutcome.Combined"/>.
+    /// <paramref name="max"/> is always set to the result's greatest version.
+    /// </summary>
     public static MergeOutcome Merge(in RowView left, in RowView right, ByteWriter into, out Version max)
     {
         max = Version.Max(left.MaxVersion, right.MaxVersion);
         if (right.IsAbsent)
             return MergeOutcome.KeptLeft;
-        // A base above everything of the other side covers all of it: a plain SET or DEL, nearly always.
+        // Fast path for a plain SET or DEL: a base that is newer than the entire other row replaces it.
         if (left.IsAbsent || right.BaseVersion > left.MaxVersion)
             return MergeOutcome.TookRight;
         if (left.BaseVersion > right.MaxVersion)
@@ -37,7 +42,7 @@ public static class RowMerge
         return MergeCells(left, right, into, ref max);
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)] // its large frame would be cleared for every write
+    [MethodImpl(MethodImplOptions.NoInlining)] // inlining would zero its large stack frame on every write
     private static MergeOutcome MergeCells(in RowView left, in RowView right, ByteWriter into, ref Version max)
     {
         if (left.IsChunked || right.IsChunked)
@@ -48,7 +53,8 @@ public static class RowMerge
         }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
-        // A delete hides no sibling that came after it. The least base of a string above it covers the same.
+        // A delete must not hide a later sibling, so replace it with the lowest string base above it, which covers the
+        // same versions.
         if (head.Kind == RowKind.None && !head.Covers(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
             head = head with { Base = head.Base.Next, Kind = RowKind.String };
         Survey survey = default;
@@ -62,18 +68,20 @@ public static class RowMerge
     }
 
     /// <summary>
-    /// A row in parts is never combined with another. It gives way to its own delete, and to a row with a value that was built on it. What another data centre built on an older base meanwhile
-    /// counts as having come before it. Copies that met these in different orders may differ, and agree when they have exchanged their rows.
+    /// Whether a row replaces a chunked row, which is never combined with another. Only a delete of exactly that
+    /// version, or a newer value based on it, does so. A concurrent write that another data center based on an older
+    /// version is treated as the earlier write. Replicas that receive such rows in different orders may differ until
+    /// they exchange their rows.
     /// </summary>
     private static bool Replaces(in RowView other, in RowView inParts) =>
         other.BaseVersion == inParts.MaxVersion && (other.IsDeleted || (other.MaxVersion > inParts.MaxVersion && other.HasValue));
 
     /// <summary>
-    /// Whether a write took effect in <paramref name="merged"/>: every part of the delta that has its greatest version
-    /// is there at that version. A write that replaces the whole row (its base is its greatest version) also must not
-    /// be outranked by anything: else an expiry of an earlier write with a faster clock would outlive it. False: the
-    /// write was superseded by something it should come after, and is stamped again. A deadline that was changed or taken off does not
-    /// bring back a row that was deleted below it.
+    /// Whether a write took effect in <paramref name="merged"/>, which must contain every component that has the
+    /// delta's greatest version. If not, the write was superseded and must be retried with a new timestamp.
+    /// A write that replaces the entire row must also be the newest component, because otherwise the expiry from an
+    /// earlier write with a faster clock would apply to it. A TTL change has no effect on a row that was deleted before
+    /// it.
     /// </summary>
     public static bool Reflects(in RowView merged, in RowView delta)
     {
@@ -83,9 +91,10 @@ public static class RowMerge
         if (delta.BaseVersion == version)
             return merged.MaxVersion == version && merged.BaseVersion == version && merged.Kind == delta.Kind;
         if (merged.IsChunked)
-            return false; // it takes nothing of another row
+            return false; // a chunked row never includes parts of another row
         if (delta.SiblingsVersion == version)
-            return merged.BaseVersion < version; // it stands beside newer values, or their writers have seen it
+            // newer values either coexist with this sibling or knowingly replaced it
+            return merged.BaseVersion < version;
         bool isDead = merged.Kind == RowKind.None && delta.Kind != RowKind.None;
         if (delta.ExpiryVersion == version && (isDead || merged.ExpiryVersion != version))
             return false;
@@ -130,7 +139,9 @@ public static class RowMerge
         }
     }
 
-    /// <summary>The first pass: what the result will hold, and whether it is one of the inputs. Nothing is written yet.</summary>
+    /// <summary>
+    /// The first pass of a merge, which counts the resulting cells and detects whether the result equals an input.
+    /// </summary>
     private ref struct Survey
     {
         public bool IsLeft, IsRight;
@@ -156,7 +167,9 @@ public static class RowMerge
         }
     }
 
-    /// <summary>Walks the union of two rows' cells in canonical order; at each place gives the greater content.</summary>
+    /// <summary>
+    /// Walks the union of two rows' cells in canonical order, yielding the winning cell for each cell key.
+    /// </summary>
     private ref struct CellPairs
     {
         private RowView.CellEnumerator _left, _right;
@@ -172,12 +185,12 @@ public static class RowMerge
 
         public RowCell Greater { get; private set; }
 
-        /// <summary>Whether a side has a cell at this place at all.</summary>
+        /// <summary>Whether the left row has a cell with the current key.</summary>
         public bool InLeft { get; private set; }
 
         public bool InRight { get; private set; }
 
-        /// <summary>Whether the greater content is that side's own.</summary>
+        /// <summary>Whether the left row's cell equals the winning cell.</summary>
         public bool IsLeft { get; private set; }
 
         public bool IsRight { get; private set; }

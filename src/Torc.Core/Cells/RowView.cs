@@ -6,13 +6,15 @@ using Torc.Core.Cells.Large;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// A row, read in place: a view over (greatest version, bytes) that holds no heap objects. Every view is canonical,
-/// because <see cref="TryDecode"/> is the only door for bytes from outside. A delta is a row too, a partial one.
+/// An allocation-free view of a row, which consists of its greatest version and its encoded bytes. A row has a base
+/// (the version and type of its last full overwrite), an expiry, and separately versioned cells that hold the value. A
+/// delta is a partial row. Every view is canonical, because untrusted bytes enter only through <see cref="TryDecode"/>.
 /// </summary>
 /// <remarks>
-/// Each request passes one along, and most look at a member or two of a row that a plain SET left. So a view is a few words that decode each member when it is asked for.
-/// Fill it in place: to copy it right after it was written stalls the processor, which waits for the stores.
-/// Of a large row it has only what stands in front of the elements, and <see cref="Large"/>. Members that need them put the row together, which takes its time.
+/// Most requests read only one or two members, so a view is a few machine words and decodes each member on demand.
+/// Initialize it in place, because copying it right after it was written causes a store-forwarding stall.
+/// For a large row, the view holds only the bytes before the elements, and <see cref="Large"/>. Members that need the
+/// elements flatten the row, which is slow.
 /// </remarks>
 public ref struct RowView
 {
@@ -45,19 +47,23 @@ public ref struct RowView
         }
     }
 
-    /// <summary>The bytes that travel and are stored beside <see cref="MaxVersion"/>.</summary>
+    /// <summary>The bytes that are sent and stored along with <see cref="MaxVersion"/>.</summary>
     public readonly ReadOnlySpan<byte> Encoded => Large is null ? _encoded : Large.Encoded;
 
-    /// <summary>Its value is stored in parts, and <see cref="Encoded"/> is a stub (<see cref="ChunkManifest"/>).</summary>
+    /// <summary>
+    /// Whether the value is stored in chunks, in which case <see cref="Encoded"/> is a <see cref="ChunkManifest"/>.
+    /// </summary>
     public readonly bool IsChunked => Large?.Parts is not null;
 
-    /// <summary>Its value can be looked at: it is not in parts alone.</summary>
+    /// <summary>
+    /// Whether the value can be read. This is false for a chunked row whose content has not been loaded.
+    /// </summary>
     public readonly bool IsLoaded => Large is not LargeRow { IsLoaded: false };
 
-    /// <summary>The bytes of the row in one piece, but at most <see cref="LengthMax"/>.</summary>
+    /// <summary>The length of the flattened row, capped at <see cref="LengthMax"/>.</summary>
     public readonly int Length => Large is null ? _encoded.Length : (int)Math.Min(Large.Length, LengthMax);
 
-    /// <summary>The bytes of <see cref="Value"/>, but at most <see cref="LengthMax"/>.</summary>
+    /// <summary>The length of <see cref="Value"/>, capped at <see cref="LengthMax"/>.</summary>
     public readonly int ValueLength
     {
         get
@@ -69,14 +75,17 @@ public ref struct RowView
         }
     }
 
-    /// <summary>The memory that the row takes here. Of a paged row, this counts the part on disk too.</summary>
+    /// <summary>The row's memory use on this node. For a paged row, this includes the data on disk.</summary>
     public readonly long MemoryBytes =>
         Large is LargeRow large ? (large.IsPaged ? large.Length : large.MemoryBytes) : Length;
 
-    /// <summary>Where the elements are when the row is not kept in one piece; nearly always null.</summary>
+    /// <summary>The storage of a row that is too large to keep contiguously, or null for an ordinary row.</summary>
     public LargeValue? Large { readonly get; private set; }
 
-    /// <summary>Of a large row what stands in front of its elements: a row with the same versions and digest, whose value is not to be looked at.</summary>
+    /// <summary>
+    /// For a large row, a view of only the bytes before the elements. It has the same versions and digest, but its
+    /// value is only the header.
+    /// </summary>
     public readonly RowView WithoutElements => new(MaxVersion, _encoded);
 
     /// <summary>Greatest version anywhere in the row.</summary>
@@ -86,7 +95,7 @@ public ref struct RowView
 
     public readonly Version ExpiryVersion => Head.Expiry;
 
-    /// <summary>Greatest version of the base and the cells: of what the key holds, whenever that is to end.</summary>
+    /// <summary>The greatest version of the base and the cells, ignoring the expiry.</summary>
     public readonly Version ContentVersion
     {
         get
@@ -100,15 +109,19 @@ public ref struct RowView
 
     public readonly RowKind Kind => _encoded.IsEmpty ? RowKind.None : RowCodec.IsExtended(_encoded[0]) ? Head.Kind : (RowKind)(_encoded[0] & RowCodec.KindMask);
 
-    /// <summary>None once another value was written on the base that had them.</summary>
-    public readonly ItemAttributes Attributes => !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion) ? Head.Item : default;
+    /// <summary>
+    /// The memcached attributes. They no longer apply after the value has been modified on the same base.
+    /// </summary>
+    public readonly ItemAttributes Attributes =>
+        !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion)
+        ? Head.Item : default;
 
     /// <summary>Unix milliseconds; 0 when the row does not expire.</summary>
     public readonly long DeadlineMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0
         : SimpleRow.Is(_encoded) ? SimpleRow.DeadlineOf(_encoded)
         : Head.DeadlineMs;
 
-    /// <summary>What <see cref="RowChanges"/> reads: the changes that this version names, mostly none.</summary>
+    /// <summary>The recorded request IDs, in the format of <see cref="RowChanges"/>. Usually empty.</summary>
     public readonly ReadOnlySpan<byte> Changes
     {
         get
@@ -119,21 +132,22 @@ public ref struct RowView
     }
 
     /// <summary>
-    /// It was written on top of what a quorum had, and names the changes in it that may run again, perhaps none. A plain write does not: it looked at no old row.
+    /// Whether the row has a (possibly empty) list of request IDs, which means that a read-modify-write built it on a
+    /// quorum read. A plain write has no such list, because it does not read the old row.
     /// </summary>
     public readonly bool NamesChanges =>
         !IsAbsent && (RowCodec.HasChanges(_encoded[0]) || (!IsShort && TryFindChanges(out _)));
 
-    /// <summary>One write made all of it: nothing of the row is older than its version.</summary>
+    /// <summary>Whether a single write produced the entire row, so that all components have the same version.</summary>
     public readonly bool IsWhole => !_encoded.IsEmpty && BaseVersion == MaxVersion;
 
-    /// <summary>No versions at all. A tombstone is not absent.</summary>
+    /// <summary>Whether there is no row at all. A tombstone is not absent.</summary>
     public readonly bool IsAbsent => _encoded.IsEmpty;
 
     /// <summary>The base is a delete, or missing.</summary>
     public readonly bool IsDeleted => Kind == RowKind.None;
 
-    /// <summary>The row can expire some day: what a sweep must look at.</summary>
+    /// <summary>Whether the key has a TTL, so that the expiry sweep must check it.</summary>
     public readonly bool HasDeadline => DeadlineMs != 0 && Kind != RowKind.None;
 
     public readonly int CellCount
@@ -147,16 +161,21 @@ public ref struct RowView
 
     public readonly bool HasValue => IsShort ? Kind != RowKind.None : TryFindValueCell(out _);
 
-    /// <summary>A key whose value is not here: a change of its expiry arrived, the write that it followed did not. Not a miss.</summary>
+    /// <summary>
+    /// Whether this replica has received a TTL change but not the write that created the value. The caller must not
+    /// treat the key as missing.
+    /// </summary>
     public readonly bool LacksValue => !IsShort && Kind != RowKind.None && !HasVisibleCell();
 
-    /// <summary>Fields of this hash end by themselves (<see cref="ElementReader.HasDeadlines"/>).</summary>
+    /// <summary>Whether this is a hash with field TTLs (<see cref="ElementReader.HasDeadlines"/>).</summary>
     public readonly bool HasFieldDeadlines => Large is null && Kind == RowKind.Hash && ElementReader.HasDeadlines(Value);
 
     /// <summary>
-    /// True if the value may already include the change of this version, so that a command like INCR must not run again.
-    /// False only after a newer SET or DEL with nothing on top. With a newer value on top, that value's writer had not seen the SET or DEL, and may have seen the change.
-    /// A row that names changes was made on top of what was there. With a newer expiry on top, the value may be the old one: <see cref="RowWriter.Renewed"/> gives it a new base.
+    /// Whether the value may already include the write with this version, so that a command such as INCR must not be
+    /// repeated. It is false only after a newer plain SET or DEL that nothing has modified since.
+    /// A value that is newer than the base may come from a writer that missed the SET or DEL but saw this write. A row
+    /// with request IDs was built on the previous row. With an expiry that is newer than the base, the value may be the
+    /// old one, because <see cref="RowWriter.Renewed"/> gives it a new base.
     /// </summary>
     public readonly bool MayBeBuiltOn(Version change) => BaseVersion <= change || NamesChanges || ValueVersion > BaseVersion || ExpiryVersion > BaseVersion;
 
@@ -171,7 +190,10 @@ public ref struct RowView
         }
     }
 
-    /// <summary>The string's bytes, or the packed elements of a collection; empty without any. Meaningful to users only while <see cref="IsLive"/>.</summary>
+    /// <summary>
+    /// The string's bytes or the collection's packed elements, or empty if there is no value. Return it to a client
+    /// only if the row <see cref="IsLive"/>.
+    /// </summary>
     public readonly ReadOnlySpan<byte> Value
     {
         get
@@ -184,10 +206,12 @@ public ref struct RowView
         }
     }
 
-    /// <summary>Several coordinators have counted this number, each for itself (<see cref="Totals"/>).</summary>
+    /// <summary>Whether this is a counter with per-coordinator totals (<see cref="Totals"/>).</summary>
     public readonly bool HasTotals => !IsShort && Kind == RowKind.String && HasCounterCell();
 
-    /// <summary>Of the latest cell with concurrent values (<see cref="Siblings.SiblingSet"/>); nearly always none.</summary>
+    /// <summary>
+    /// The version of the newest cell with concurrent values (<see cref="Siblings.SiblingSet"/>), or None.
+    /// </summary>
     public readonly Version SiblingsVersion
     {
         get
@@ -201,21 +225,25 @@ public ref struct RowView
 
     public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Whole));
 
-    /// <summary>The same without the bytes of large values.</summary>
+    /// <summary>Like <see cref="Cells"/>, but omits the content of a large value.</summary>
     private readonly CellEnumerator CellHeads => new(this);
 
-    /// <summary>What a plain SET leaves, nearly always.</summary>
+    /// <summary>Whether this is the common result of a plain SET: a string with no TTL or other metadata.</summary>
     public readonly bool IsPlainString => !_encoded.IsEmpty && _encoded[0] == RowCodec.PlainString;
 
     private readonly bool IsShort => _encoded.IsEmpty || !RowCodec.IsGeneral(_encoded[0]);
 
     /// <summary>
-    /// A hash of every version, the kind and the deadline, not of the values: two rows have the same digest when they
-    /// hold the same writes. 0 for the absent row only. Cells are added up, so a large row can keep its sum.
+    /// A hash of all versions, the kind and the expiry time, but not the values. Rows that hold the same writes have
+    /// the same digest, and only the absent row has digest 0. The cell hashes are summed, which allows incremental
+    /// updates.
     /// </summary>
     public readonly ulong Digest => IsAbsent ? 0 : SimpleRow.Is(_encoded) ? SimpleDigest() : GeneralDigest();
 
-    /// <summary>Reads a row that may be hostile: false unless the bytes are the one encoding of some row with greatest version <paramref name="max"/>.</summary>
+    /// <summary>
+    /// Decodes untrusted bytes. Returns false unless they are the canonical encoding of a row whose greatest version is
+    /// <paramref name="max"/>.
+    /// </summary>
     public static bool TryDecode(Version max, ReadOnlySpan<byte> bytes, out RowView row)
     {
         if (max.IsNone || bytes.IsEmpty)
@@ -254,7 +282,9 @@ public ref struct RowView
         return true;
     }
 
-    /// <summary>Holds a value at this wall clock: a kind, not expired, and the cells that the kind needs.</summary>
+    /// <summary>
+    /// Whether the key exists at this time: it is neither deleted nor expired, and its value is present.
+    /// </summary>
     public readonly bool IsLive(long wallMs)
     {
         if (IsPlainString)
@@ -262,10 +292,10 @@ public ref struct RowView
         return Kind != RowKind.None && !HasEnded(wallMs) && (IsShort || HasVisibleCell());
     }
 
-    /// <summary>Has a kind, and its deadline is reached at this wall clock.</summary>
+    /// <summary>Whether the key is not deleted and its expiry time has been reached.</summary>
     public readonly bool IsExpired(long wallMs) => HasDeadline && DeadlineMs <= wallMs;
 
-    /// <summary>It is expired, or a hash of which all fields are.</summary>
+    /// <summary>Whether the key has expired, or is a hash whose fields have all expired.</summary>
     public readonly bool HasEnded(long wallMs) => IsExpired(wallMs) || (HasFieldDeadlines && !ElementReader.HasLive(Value, wallMs));
 
     /// <summary>Views bytes that <see cref="TryDecode"/> has accepted before, without checking them again.</summary>
@@ -293,7 +323,7 @@ public ref struct RowView
         return DigestOf(Kind, MaxVersion, expiry, SimpleRow.DeadlineOf(_encoded), cells);
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)] // its large frame would be cleared for simple rows too
+    [MethodImpl(MethodImplOptions.NoInlining)] // inlining would zero its large stack frame for simple rows too
     private readonly ulong GeneralDigest()
     {
         ulong sum = 0;
@@ -341,7 +371,9 @@ public ref struct RowView
         return from.Complete && reachesMax && !fitsShort;
     }
 
-    /// <summary>The head, and what follows it. The bytes were found valid when the view was made.</summary>
+    /// <summary>
+    /// Decodes the head, and returns a reader for the rest. The bytes were validated when the view was created.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private readonly void Read(out RowHead head, out ByteReader rest, out ReadOnlySpan<byte> changes)
     {
@@ -431,7 +463,10 @@ public ref struct RowView
         return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
     }
 
-    /// <summary>Visits the cells in their canonical order, without allocation. What a row names of its changes comes as a cell of kind None, unless it is a delete, which covers that.</summary>
+    /// <summary>
+    /// Enumerates the cells in canonical order, without allocating. The row's request IDs appear as a cell of kind
+    /// None, except in a delete, whose base would supersede that cell.
+    /// </summary>
     public ref struct CellEnumerator
     {
         private readonly RowHead _head;

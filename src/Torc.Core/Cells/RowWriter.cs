@@ -4,12 +4,13 @@ using Torc.Core.Cells.Large;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// Writes the rows and deltas that commands make: each method appends the encoded bytes to a buffer and returns the
-/// row's greatest version, which travels beside them.
+/// Encodes the rows and deltas (partial rows) that commands produce. Each method appends the bytes to a buffer and
+/// returns the row's greatest version, which is stored separately. A row's base is its last full overwrite, which
+/// covers (supersedes) all older data, and its cells hold the value. See <see cref="RowCodec"/>.
 /// </summary>
 public static class RowWriter
 {
-    /// <summary>A delete at any version: a base at max, without kind.</summary>
+    /// <summary>The encoding of a delete, which is the same for every version.</summary>
     internal static ReadOnlySpan<byte> TombstoneBytes => [RowCodec.BaseAtMax << RowCodec.BaseTagShift];
 
     /// <summary>DEL: covers everything up to and including <paramref name="version"/>.</summary>
@@ -31,7 +32,7 @@ public static class RowWriter
         return version;
     }
 
-    /// <summary>The same for a value of any kind.</summary>
+    /// <summary>Writes a complete row with a value of any kind.</summary>
     public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, ItemAttributes item = default)
     {
         BeginValue(to, version, kind, deadlineMs, item);
@@ -39,7 +40,7 @@ public static class RowWriter
         return version;
     }
 
-    /// <summary>The same, up to the value: its bytes are to follow.</summary>
+    /// <summary>Writes the head of a complete row. The caller must append the value.</summary>
     public static Version BeginValue(ByteWriter to, Version version, RowKind kind, long deadlineMs, ItemAttributes item = default)
     {
         Check.That(version.IsValid && deadlineMs >= 0 && kind != RowKind.None);
@@ -48,7 +49,9 @@ public static class RowWriter
         return version;
     }
 
-    /// <summary>INCR, APPEND, SETRANGE: another value on the base that was read; the expiry stays as it is.</summary>
+    /// <summary>
+    /// INCR, APPEND, SETRANGE: writes a new value on the existing base, leaving the expiry unchanged.
+    /// </summary>
     public static Version StringCell(ByteWriter to, Version version, Version baseVersion, ReadOnlySpan<byte> value)
     {
         Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version);
@@ -57,7 +60,7 @@ public static class RowWriter
         return version;
     }
 
-    /// <summary>EXPIRE of a row that had no deadline: only the expiry, on the base that was read.</summary>
+    /// <summary>EXPIRE on a key without a TTL: writes only the expiry, on the existing base.</summary>
     public static Version Expiry(ByteWriter to, Version version, Version baseVersion, RowKind kind, long deadlineMs)
     {
         Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version && deadlineMs >= 0 && kind != RowKind.None);
@@ -67,8 +70,9 @@ public static class RowWriter
     }
 
     /// <summary>
-    /// EXPIRE of a key that has a deadline, or PERSIST with deadline 0. Another node may be deleting the key as expired (<see cref="Collapsed"/>). So the delta carries the value,
-    /// stamped just above that delete: the key survives, in whichever order the two arrive. What was written over the value still covers it.
+    /// EXPIRE on a key with a TTL, or PERSIST if the expiry time is 0. Another node may concurrently delete the key as
+    /// expired (<see cref="Collapsed"/>). The delta therefore includes the value with a version just above that delete,
+    /// so the key survives in either order of arrival. Any later write of the value still supersedes it.
     /// </summary>
     public static Version Renewed(ByteWriter to, Version version, in RowView row, long deadlineMs)
     {
@@ -85,8 +89,8 @@ public static class RowWriter
     }
 
     /// <summary>
-    /// What becomes of an expired row: a delete of what it holds, with the expiry that says so. It covers no version above what it holds, so that a row
-    /// that was <see cref="Renewed"/> stays, in whatever order they meet.
+    /// Writes the tombstone of an expired row, keeping the expiry if it is newer than the content. The tombstone covers
+    /// only the content's versions, so a concurrent <see cref="Renewed"/> delta survives in either order of arrival.
     /// </summary>
     public static Version Collapsed(ByteWriter to, in RowView row)
     {
@@ -99,13 +103,15 @@ public static class RowWriter
     }
 
     /// <summary>
-    /// SET KEEPTTL: a new base and cell. A new base drops every older expiry, so the old deadline is stamped again
-    /// with it; without a deadline this is a plain SET.
+    /// SET KEEPTTL. A new base drops every older expiry, so the old expiry time is written again with the new version.
+    /// Without a TTL, this is a plain SET.
     /// </summary>
     public static Version StringKeepingExpiry(ByteWriter to, Version version, ReadOnlySpan<byte> value, in RowView replaced) =>
         String(to, version, value, replaced.HasDeadline ? replaced.DeadlineMs : 0);
 
-    /// <summary>The same row, which one write made, naming changes (<see cref="RowChanges"/>), or none.</summary>
+    /// <summary>
+    /// Copies a single-version row, adding a possibly empty list of request IDs (<see cref="RowChanges"/>).
+    /// </summary>
     public static void WithChanges(ByteWriter to, in RowView row, ReadOnlySpan<byte> changes)
     {
         if (row.IsChunked)
@@ -139,7 +145,10 @@ public static class RowWriter
         return row.Encoded.Length - rest.Remaining;
     }
 
-    /// <summary>What the row holds, written anew. Of a large one that is a change of its head alone: then nothing is written here.</summary>
+    /// <summary>
+    /// Rewrites the row's content with a new version. For a large row, it writes nothing and returns an edit of the
+    /// head instead.
+    /// </summary>
     public static LargeEdit? Again(ByteWriter to, Version version, in RowView row)
     {
         if (row.Large is LargeRow large)
@@ -151,17 +160,20 @@ public static class RowWriter
         return null;
     }
 
-    /// <summary>All of a row that has a value, with its attributes and this deadline.</summary>
-    public static Version WithDeadline(ByteWriter to, Version version, in RowView row, long deadlineMs) => Value(to, version, row.Kind, row.Value, deadlineMs, row.Attributes);
+    /// <summary>Rewrites a row's value and attributes with a new expiry time.</summary>
+    public static Version WithDeadline(ByteWriter to, Version version, in RowView row, long deadlineMs) =>
+        Value(to, version, row.Kind, row.Value, deadlineMs, row.Attributes);
 
-    /// <summary>The row as it is; nothing for the absent row.</summary>
+    /// <summary>Copies the row unchanged. Writes nothing for an absent row.</summary>
     public static Version Copy(ByteWriter to, in RowView row)
     {
         to.Write(row.Encoded);
         return row.MaxVersion;
     }
 
-    /// <summary>The row with every value emptied: all that is needed to say whether a key exists, at the cost of a few bytes.</summary>
+    /// <summary>
+    /// Copies the row with empty values, which takes a few bytes and is enough to decide whether the key exists.
+    /// </summary>
     public static Version CopyWithoutValues(ByteWriter to, in RowView row)
     {
         if (row.IsAbsent)
@@ -183,6 +195,9 @@ public static class RowWriter
         return row.MaxVersion;
     }
 
-    /// <summary>Changes that an older version than the greatest names may be lacking in another copy of the row, which got that version alone.</summary>
+    /// <summary>
+    /// Whether a copy without values keeps this cell. Only the request ID cell of the newest version is dropped. An
+    /// older one is kept because a replica that received only the newest delta may lack it.
+    /// </summary>
     private static bool IsListed(in RowCell cell, in RowHead head) => cell.Kind != RowKind.None || cell.Version != head.Max;
 }

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// Reads the common case of <see cref="RowCodec"/> directly: a value that a single write made, so that no version is
-/// spelled out. The general decoder takes several times as long, and a command looks at its row many times.
+/// A fast decoder for the common case of <see cref="RowCodec"/>: a row that a single write produced, which has no
+/// explicit versions. The general decoder is several times slower, and a command reads its row many times.
 /// <code>flags u8 | expiry time varint, if any | length varint and request IDs, if any | value</code>
 /// </summary>
 internal static class SimpleRow
@@ -22,7 +22,9 @@ internal static class SimpleRow
         return RowCodec.HasExpiry(row[0]) && Varint.TryRead(ref rest, out ulong deadlineMs) ? (long)deadlineMs : 0;
     }
 
-    /// <summary>Whether the bytes are a well-formed simple row. Only the general decoder can judge others.</summary>
+    /// <summary>
+    /// Whether the bytes are a well-formed simple row. Any other row must be validated by the general decoder.
+    /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> row) =>
         TrySplit(row, out ReadOnlySpan<byte> changes, out _) && (changes.IsEmpty || RowChanges.IsValid(changes));
 

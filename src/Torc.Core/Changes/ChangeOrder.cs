@@ -4,13 +4,16 @@ using Torc.Core.Placement;
 namespace Torc.Core.Changes;
 
 /// <summary>
-/// Orders the new sets of a change. Replicas that stay keep their places, and newcomers take those of replicas that go. In partitions that move anyway the first place
-/// then goes to a member that is first too seldom for what it holds. If there are several, it goes to the member that
-/// shares the most partitions with the others, so that its requests go to peers that it talks to anyway.
+/// Chooses the preference order of the new replica sets in a topology change. Remaining replicas keep their positions,
+/// and new replicas take the positions of departing ones. In each partition that moves anyway, the first position then
+/// goes to a node that is first less often than its share. Among such nodes, the one that shares the most partitions
+/// with the other replicas wins, so that its requests go to peers that it already talks to.
 /// </summary>
 internal static class ChangeOrder
 {
-    /// <summary>Per partition the ids of its new replicas; the present ones, unchanged, where the set stays.</summary>
+    /// <summary>
+    /// Returns the ordered node IDs for each partition. An unchanged replica set keeps its current order.
+    /// </summary>
     public static ushort[][] Arrange(ClusterMapDraft draft, List<int>[] sets)
     {
         var index = new Dictionary<ushort, int>(draft.Nodes.Select((node, at) => KeyValuePair.Create(node.Id, at)));
@@ -33,7 +36,7 @@ internal static class ChangeOrder
         return [.. ordered.Select(members => members.Select(node => draft.Nodes[node].Id).ToArray())];
     }
 
-    /// <summary>Gives out the first places greedily, and then evens them out with chains of swaps.</summary>
+    /// <summary>Chooses the first replicas greedily, and then balances them with chains of swaps.</summary>
     private static void ChooseFirsts(int[][] moving, int[] held, int[] firsts, SharedPartitions shared)
     {
         int copies = moving[0].Length;
@@ -56,7 +59,7 @@ internal static class ChangeOrder
                 hasShifted = shifts.TryShift(node, canGive, away: false);
         }
 
-        // The first places that a node lacks, times the number of replicas.
+        // How many more partitions should have this node as first replica, times the replication factor.
         int Deficit(int node) => held[node] - firsts[node] * copies;
     }
 

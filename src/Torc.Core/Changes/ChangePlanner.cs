@@ -4,12 +4,13 @@ using Torc.Core.Placement;
 namespace Torc.Core.Changes;
 
 /// <summary>
-/// Plans a change of a running cluster. Pure and deterministic: the same map and request give the same plan on every machine. What is not
-/// possible is refused in words; what is possible only in part is planned with warnings.
+/// Plans a topology change of a running cluster. It is pure and deterministic, so the same map and request give the
+/// same plan on every machine. An impossible request is refused with an explanation, and a request that can be met only
+/// in part is planned with warnings.
 /// </summary>
 public static class ChangePlanner
 {
-    /// <summary>A replica more or less than the share by weight is not worth a warning.</summary>
+    /// <summary>The number of replicas by which a node may deviate from its weighted share without a warning.</summary>
     private const int WeightTolerance = 2;
 
     public static PlacementPlan Plan(ClusterMap map, ChangeRequest request)
@@ -128,7 +129,7 @@ public static class ChangePlanner
             return LevelRefusal(draft, ClusterLevel.CopiesByDataCentre, "A replication factor per data center");
         draft.Copies = copies;
         foreach (DataCentreReplicas listed in copies.ByDataCentre)
-            draft.Failovers = draft.Failovers.Close(listed.DataCentre); // the operator has failed back by hand
+            draft.Failovers = draft.Failovers.Close(listed.DataCentre); // the operator has failed back manually
         return copies.FindUnknown(draft.Nodes);
     }
 
@@ -173,7 +174,9 @@ public static class ChangePlanner
         return [.. present.Select(set => set.Select(node => node == from ? to : node).ToList())];
     }
 
-    /// <summary>With a number of copies for each data centre, a node of another one cannot take what the old one held.</summary>
+    /// <summary>
+    /// Refuses a replacement from another data center if each data center has its own replication factor.
+    /// </summary>
     private static string? FindUnlike(ClusterMapDraft draft, ChangeRequest.Replace replace)
     {
         string from = Array.Find(draft.Nodes, node => node.Id == replace.Old)!.DataCentre, to = replace.New.DataCentre;
@@ -235,7 +238,8 @@ public static class ChangePlanner
             draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, then);
             changes.Add(new PartitionChange(partition, [.. then.Except(now)], [.. now.Except(then)]));
         }
-        // Voters that leave and are a majority must not decide their removal at once: they alone might know of it, and would tell nobody any more.
+        // If a majority of the voters is leaving, they must not decide their own removal in this map, because they
+        // might be the only nodes to learn of it and could no longer pass it on.
         bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsGoing)) > map.Voters.Count / 2;
         ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.Finished(draft) : draft.ToMap();
         return new PlacementPlan(null, first, changes, ordered.Sum(set => set.Length), warnings);

@@ -2,27 +2,32 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Changes;
 
-/// <summary>What an operator asks of the cluster. One change is under way at a time.</summary>
+/// <summary>A topology change that an operator requests. Only one change runs at a time.</summary>
 public abstract record ChangeRequest
 {
-    /// <summary>Nodes come in. Their ids are given by the plan; what they say for an id is ignored.</summary>
+    /// <summary>Adds nodes. The planner assigns their IDs, and ignores the IDs in the request.</summary>
     public sealed record Join(IReadOnlyList<NodeInfo> Nodes) : ChangeRequest;
 
-    /// <summary>Nodes that are gone for ever are taken out. The plan is that of <see cref="Leave"/>; nobody waits for what they could still tell.</summary>
+    /// <summary>
+    /// Removes permanently lost nodes. The plan is the same as for <see cref="Leave"/>, but the cluster does not wait
+    /// for their data.
+    /// </summary>
     public sealed record Remove(IReadOnlyList<ushort> Nodes) : ChangeRequest;
 
-    /// <summary>Nodes go, and others take over their copies first.</summary>
+    /// <summary>Removes live nodes after moving their replicas to other nodes.</summary>
     public sealed record Leave(IReadOnlyList<ushort> Nodes) : ChangeRequest;
 
-    /// <summary>A new node takes exactly what another one holds, which goes, or is gone for ever.</summary>
+    /// <summary>
+    /// Moves all replicas of one node to a new node. The old node either leaves or is permanently lost.
+    /// </summary>
     public sealed record Replace(ushort Old, NodeInfo New, bool IsGone = false) : ChangeRequest;
 
     public sealed record Weight(ushort Node, int Value) : ChangeRequest;
 
-    /// <summary>One node gets as much more weight as another gets less, so that the others keep their parts.</summary>
+    /// <summary>Moves weight from one node to another, without changing the other nodes' shares.</summary>
     public sealed record MoveWeight(ushort From, ushort To, int Amount) : ChangeRequest;
 
-    /// <summary>A member is in another rack of its data center.</summary>
+    /// <summary>Assigns a member to another rack in its data center.</summary>
     public sealed record Rack(ushort Node, string Name) : ChangeRequest;
 
     /// <summary>Replicas move to neighbors in a ring, as in a new cluster of the same nodes.</summary>

@@ -1,49 +1,55 @@
-// A change of a running cluster, map by map.
+// A topology change is a series of cluster maps.
 //
-//   First ──Begin──► some moves pending ──Complete──► ... ──► no moves left ──Finish──► no change under way
-//     └───────────────────────┴──Cancel──► what has moved stays moved, nodes that were to leave stay
-//                     PutOff: pending moves are planned ones again
+//   First ──Begin──► some moves pending ──Complete──► ... ──► no moves left ──Finish──► no change in progress
+//     └───────────────────────┴──Cancel──► completed moves are kept, and leaving nodes stay
+//                     Postpone: pending moves become planned again
 //
-// Each map is decided by the voters of the one before (Core/Consensus) and can be made from it alone: a driver keeps no state, and any
-// node can be the driver, or two at once, since only one map of an epoch is decided. What it does, over and over, with the map that it holds:
+// Each map is derived from the previous map alone, and is decided by that map's voters (Core/Consensus). The driver,
+// which is the node that proposes the maps, therefore keeps no state. Any node can drive, or even two at once, because
+// only one map is decided for each epoch. The driver repeats these steps:
 //
-//   there are pending moves      Complete those that are ready; PutOff those whose new set has lost its majority, since requests have to meet it; wait for the others
-//   there are planned ones       Begin some: as many as may be copied at a time (ChangeOrder says which go together), whose new set can serve
-//   else                         Finish
+//   If moves are pending   Complete those that are ready. Postpone those whose new replica set has lost its
+//                          majority, because requests need a quorum of that set. Wait for the rest.
+//   If moves are planned   Begin those whose new set can serve requests, up to the limit on concurrent moves.
+//   Otherwise              Finish.
 //
-// Before each step something must hold, or acknowledged writes can be lost. To judge it the driver needs of every node what it reports in
-// its heartbeats: the epoch of the map that it acts on (durable, and in use by all its shards: it refuses requests for partitions of
-// an older epoch), and by that same map the partitions of which its copy is incomplete. With "report of a partition" being a report whose map
-// epoch is at least ClusterMap.EpochOf(partition):
+// Steps have preconditions (StepRules), without which acknowledged writes could be lost. The driver checks them against
+// the heartbeats, in which each node reports the epoch of its map and the partitions that it is still catching up on.
+// That map is durable and in use by all its shards, so the node refuses requests with an older partition epoch. A node
+// has "confirmed" a partition if its reported epoch is at least ClusterMap.EpochOf(partition).
 //
-//   Begin                nothing. It adds conditions to requests and takes none away.
-//   Complete             per partition: reports of it from so many of the present set in each data centre that the others are no quorum (a request that
-//                        counts by the present set alone no longer finds one), and from ALL of the new set that were not in the present one,
-//                        each saying that its copy is complete; and a majority of the new set in each data centre with complete copies, which those
-//                        that stay have brought up to date where the set shrinks (StayerRule).
-//                        StepRules has these rules.
-//   Finish               per partition: reports of it from so many of its set in each data centre that the others are no quorum. And nodes that are leaving report that
-//                        they hold no hints for others.
-//   Cancel, PutOff       nothing: what is pending met the quorum of the present set all along.
+//   Begin              None, because it only makes quorums stricter.
+//   Complete           In each data center, enough current replicas have confirmed the partition that the rest
+//                      cannot form a quorum, so a request that uses only the current set fails. ALL new replicas
+//                      have confirmed it and are in sync. In each data center, a majority of the new set is in sync
+//                      and, if the set shrinks, has caught up (RetainedReplicaRule).
+//   Finish             For every partition and data center, enough replicas have confirmed that the rest cannot form
+//                      a quorum. Leaving nodes report that they hold no hints.
+//   Cancel, Postpone   None, because requests always needed a quorum of the current set too.
 //
-// A newcomer that dies keeps its partitions pending while the others of the new set are a majority: both sets go on serving, with the old one's copies all there.
-// Wait for it, or Cancel.
-// A report counts as long as the same run of the node is thought to be up: one that lost its copy says so in the next.
+// If a new replica dies, its partitions stay pending while the rest of the new set is a majority. Both sets keep
+// serving, and the current set keeps all its data. The operator can wait for the node or cancel the change.
+//
+// A report stays valid while the process that sent it is believed to be up. A node that loses data says so in its next
+// report.
 
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 
 namespace Torc.Core.Changes;
 
-/// <summary>Makes the maps of a change after its first, which <see cref="ChangePlanner"/> makes.</summary>
+/// <summary>Builds the later maps of a change. <see cref="ChangePlanner"/> builds the first.</summary>
 public static class ChangeSteps
 {
-    /// <summary>Begins planned moves: from this map on requests for these partitions meet the quorum of both sets.</summary>
+    /// <summary>
+    /// Begins planned moves. From this map on, requests for these partitions need a quorum of both replica sets.
+    /// </summary>
     public static ClusterMap Begin(ClusterMap map, IReadOnlyList<int> partitions) => Restage(map, partitions, MoveStage.Planned, MoveStage.Pending);
 
     /// <summary>
-    /// Ends pending moves: the new sets alone hold these partitions. Only once each newcomer holds all that the old set had acknowledged. The last of these maps gives
-    /// the vote to members that stay: nodes that decide their own removal might be the only ones to hear of it.
+    /// Ends pending moves, so that only the new sets store these partitions. Every new replica must already hold all
+    /// acknowledged writes. After the last move, the voters are chosen from the remaining members, because nodes that
+    /// decide their own removal might be the only ones to learn of it.
     /// </summary>
     public static ClusterMap Complete(ClusterMap map, IReadOnlyList<int> partitions)
     {
@@ -60,7 +66,10 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>The last map of a change, when no moves are left: who joined is a member like others, who left is fenced for ever.</summary>
+    /// <summary>
+    /// Builds the last map of a change, when no moves are left. Joining nodes become normal members, and leaving nodes
+    /// are permanently fenced.
+    /// </summary>
     public static ClusterMap Finish(ClusterMap map)
     {
         Check.That(map.IsChanging);
@@ -68,13 +77,14 @@ public static class ChangeSteps
     }
 
     /// <summary>
-    /// Puts moves that were begun back among the planned ones, each as <see cref="Cancel"/> would: requests meet the quorum of the present set alone again.
+    /// Returns pending moves to the planned stage, so that requests need only a quorum of the current set again.
     /// </summary>
     public static ClusterMap PutOff(ClusterMap map, IReadOnlyList<int> partitions) => Restage(map, partitions, MoveStage.Pending, MoveStage.Planned);
 
     /// <summary>
-    /// Ends a change early. What has moved stays; moves that were begun go back to the old set, which met every quorum meanwhile. Nodes that were to
-    /// join stay members with what they have got, and nodes that were to leave stay members. Who votes does so still: one that was to join may never have run.
+    /// Ends a change early. Completed moves are kept, and pending moves revert to the old set, which has taken part in
+    /// every quorum. Joining and leaving nodes become normal members with the replicas that they have. The voters do
+    /// not change, because a joining node may never have started.
     /// </summary>
     public static ClusterMap Cancel(ClusterMap map)
     {
@@ -90,12 +100,15 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>Epochs that a recovery of the voters leaps over: more maps than voters that nobody hears any more could have decided unseen.</summary>
+    /// <summary>
+    /// The number of epochs that a voter recovery skips. It exceeds the number of maps that the lost voters could have
+    /// decided unnoticed.
+    /// </summary>
     public const ulong RecoveryEpochs = 1_000_000;
 
     /// <summary>
-    /// The map after the voters' majority was lost for ever: without them, so that the others can decide again. It is decided by nobody, on the
-    /// operator's word alone: what the lost voters may have decided unseen is overruled.
+    /// Replaces the voters after a majority of them was permanently lost. The map takes effect on the operator's
+    /// authority, without consensus, and overrides any maps that the lost voters decided unnoticed.
     /// </summary>
     public static ClusterMap RecoverVoters(ClusterMap map, IReadOnlyList<ushort> lost)
     {
@@ -107,8 +120,8 @@ public static class ChangeSteps
     }
 
     /// <summary>
-    /// A member came back with another data directory: the map names its new birth, so that it may vote again. It has to tell itself that its copies
-    /// are incomplete.
+    /// Records the new birth (data directory ID) of a wiped member, so that it may vote again. The member itself must
+    /// report that its replicas are catching up.
     /// </summary>
     public static ClusterMap Readmit(ClusterMap map, ushort node, ulong birth)
     {
@@ -118,20 +131,25 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>A member is found at other addresses than before. Nothing else about it changes, so this may come in the middle of a change.</summary>
-    /// <param name="map">The map in use.</param>
-    /// <param name="member">The member as it describes itself.</param>
-    /// <param name="lost">Members that are no longer where the map has them.</param>
+    /// <summary>
+    /// Updates a member's addresses. This is safe during a topology change, because nothing else changes.
+    /// </summary>
+    /// <param name="map">The current map.</param>
+    /// <param name="member">The member with its new addresses.</param>
+    /// <param name="lost">The members whose addresses are no longer valid and must be cleared.</param>
     public static ClusterMap Move(ClusterMap map, NodeInfo member, IReadOnlyCollection<ushort> lost)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.Nodes = [.. map.Nodes.Select(node => node.Id == member.Id ? node.ReachedAs(member) : lost.Contains(node.Id) ? node.Lost() : node)];
         if (lost.Count > 0)
-            draft.Failovers = draft.Failovers.WithoutAddresses(); // a copy must not dial the original's machines
+            // a cloned cluster must not dial the original's machines
+            draft.Failovers = draft.Failovers.WithoutAddresses();
         return draft.ToMap();
     }
 
-    /// <summary>Two keyspaces change places. No key moves and no set changes, so this may come in the middle of a change.</summary>
+    /// <summary>
+    /// SWAPDB: exchanges the storage numbers of two databases. No data moves, so this is safe during a topology change.
+    /// </summary>
     public static ClusterMap SwapKeyspaces(ClusterMap map, byte one, byte other)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -139,13 +157,18 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>Fences a database for a change of its policy. Replaces the fence of an earlier attempt.</summary>
+    /// <summary>
+    /// Fences a database for a change of its conflict policy. Replaces the fence of an earlier attempt.
+    /// </summary>
     public static ClusterMap Fence(ClusterMap map, byte keyspace) => WithFence(map, keyspace, map.Epoch + 1);
 
     /// <summary>Ends a policy change and keeps the old policy.</summary>
     public static ClusterMap LiftFence(ClusterMap map, byte keyspace) => WithFence(map, keyspace, 0);
 
-    /// <summary>A keyspace has another policy. Every partition counts as changed, so that no copy acts for a node that has not heard of it.</summary>
+    /// <summary>
+    /// Sets a database's conflict policy. It raises every partition's epoch, so that replicas refuse coordinators that
+    /// still use the old policy.
+    /// </summary>
     public static ClusterMap SetPolicy(ClusterMap map, byte keyspace, KeyspacePolicy policy)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -154,7 +177,7 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>The cluster has other users. This may come in the middle of a change, too.</summary>
+    /// <summary>Replaces the ACL users. This is safe during a topology change.</summary>
     public static ClusterMap SetUsers(ClusterMap map, ReadOnlyMemory<byte> users)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -162,7 +185,7 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>The cluster has other indexes, at any time as well.</summary>
+    /// <summary>Replaces the index definitions. This is safe during a topology change.</summary>
     public static ClusterMap SetIndexes(ClusterMap map, ReadOnlyMemory<byte> indexes)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -170,7 +193,7 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>Others vote from this map on.</summary>
+    /// <summary>Replaces the voters.</summary>
     public static ClusterMap Vote(ClusterMap map, ushort[] voters)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
@@ -178,7 +201,10 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
-    /// <summary>From this map on the cluster uses what came with a higher level. Only once every member knows it: others cannot read the map.</summary>
+    /// <summary>
+    /// Enables the features of a higher cluster level. Every member must support it, because older nodes cannot read
+    /// the map.
+    /// </summary>
     public static ClusterMap RaiseLevel(ClusterMap map, byte level)
     {
         Check.That(level > map.Level);

@@ -4,7 +4,10 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Changes;
 
-/// <summary>Ends the wait for a lost data center. An edit of a draft returns a refusal or null.</summary>
+/// <summary>
+/// Takes back or gives up a data center that a failover declared lost. The methods that edit a draft map return an
+/// error message, or null on success.
+/// </summary>
 public static class FailbackRules
 {
     /// <summary>Whether the data center is back but replicas are missing, as after a canceled failback.</summary>
@@ -46,7 +49,7 @@ public static class FailbackRules
 
     private static ReplicationFactor? WithReplicasOf(Failover failover, ReplicationFactor copies)
     {
-        // The operator may have raised a plain factor since the failover, to make up for the lost replicas.
+        // The operator may have raised a cluster-wide factor since the failover, to make up for the lost replicas.
         if (!copies.IsByDataCentre)
             return copies.Total + Math.Clamp(failover.FormerTotal - copies.Total, 0, failover.Replicas);
         return failover.Replicas == 0

@@ -2,10 +2,11 @@
 // starts a move of every partition to its surviving replicas. The ordinary steps of a change do the rest.
 //
 // The lost replicas cannot simply be dropped, because a QUORUM write, a prepared transaction or a commit record may be
-// on only one survivor. The move makes the survivors merge first (StayerRule), and the old quorum applies until then.
+// on only one survivor. The move makes the survivors merge their data first (RetainedReplicaRule), and the old quorum
+// applies until then.
 //
-// The map depends only on the previous map and on who survives. Operators who ask two survivors at once therefore get
-// the same map, even when no voters decide it.
+// The map depends only on the previous map and on which nodes survive. Operators who ask two survivors at once
+// therefore get the same map, even when no voters decide it.
 
 using Torc.Core.Maps;
 using Torc.Core.Placement;
@@ -14,9 +15,9 @@ using Torc.Core.Replication;
 namespace Torc.Core.Changes;
 
 /// <summary>What the planning node knows about a member that is alive.</summary>
-/// <param name="Birth">Of its current data directory.</param>
-/// <param name="MapEpoch">The epoch that it has reported, or 0.</param>
-/// <param name="IsInSync">Takes a partition.</param>
+/// <param name="Birth">The random ID of the member's current data directory.</param>
+/// <param name="MapEpoch">The map epoch that the member has reported, or 0.</param>
+/// <param name="IsInSync">Returns whether the member's replica of a partition is in sync.</param>
 public sealed record LiveMember(ulong Birth, ulong MapEpoch, Func<int, bool> IsInSync);
 
 public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnlyDictionary<ushort, LiveMember> alive)
@@ -100,7 +101,10 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             : null;
     }
 
-    /// <summary>Without the voters, nothing else keeps a failover from overruling a map that a survivor uses.</summary>
+    /// <summary>
+    /// Whether a survivor has not confirmed this map. Without a majority of the voters, only this check keeps a
+    /// failover from overriding a map that a survivor uses.
+    /// </summary>
     private bool HasOtherMap(NodeInfo node) =>
         alive[node.Id].MapEpoch == 0 || (alive[node.Id].MapEpoch != map.Epoch && !HasVoterMajority);
 
@@ -118,7 +122,10 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         }
     }
 
-    /// <summary>The new set of a move counts too, because the lost voters may have ended the move unnoticed.</summary>
+    /// <summary>
+    /// Whether a QUORUM write may be on no survivor. The new set of a pending move is checked too, because the lost
+    /// voters may have ended the move unnoticed.
+    /// </summary>
     private bool MayLoseWrites(int partition)
     {
         ushort[] replicas = map.ReplicasOf(partition).ToArray(), pending = map.PendingOf(partition).ToArray();
@@ -161,13 +168,18 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         return draft.ToMap();
     }
 
-    /// <summary>Those that a forced failover gives up completely. Each gets a record, for its own failback.</summary>
+    /// <summary>
+    /// The other data centers that a forced failover gives up entirely. Each gets a record, for its own failback.
+    /// </summary>
     private IEnumerable<string> OtherLostDataCentres() => Lost
         .Where(node => node.DataCentre != dataCentre && node.State != NodeState.Gone)
         .Select(static node => node.DataCentre)
         .Except(Survivors.Select(static node => node.DataCentre));
 
-    /// <summary>Takes over the record of an earlier attempt, which a survivor's failure has interrupted.</summary>
+    /// <summary>
+    /// Builds a data center's failover record, merging in the record of any earlier attempt that a survivor's failure
+    /// interrupted.
+    /// </summary>
     private Failover Record(string site, int dropped, IEnumerable<NodeInfo> lost)
     {
         Failover? earlier = map.Failovers.Find(site);

@@ -2,7 +2,9 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Changes;
 
-/// <summary>Spreads the copying of a gone node's partitions over all nodes that still have them.</summary>
+/// <summary>
+/// Spreads the rebuilding of a gone (permanently lost) node's replicas over all nodes that still have the data.
+/// </summary>
 /// <remarks>
 /// A new replica gets nearly all rows from the first source that it asks, and only differences from the others. In the
 /// order of preference, that would always be one of the two neighbors that have also taken over the gone node's
@@ -10,7 +12,10 @@ namespace Torc.Core.Changes;
 /// </remarks>
 public static class RecoverySources
 {
-    /// <summary>Clusters below the ring's level have scattered replicas, and therefore many sources anyway.</summary>
+    /// <summary>
+    /// Whether a gone node is being rebuilt under ring placement. Older cluster levels scatter their replicas, and
+    /// therefore have many sources anyway.
+    /// </summary>
     public static bool AppliesTo(ClusterMap map) =>
         map.Level >= ClusterLevel.RingPlacement && map.Nodes.Any(static node => node.State == NodeState.Gone);
 
@@ -41,7 +46,7 @@ public static class RecoverySources
                select (pending, node, NearestSources(map, pending, node)),
         ];
 
-        // Until a copy is assigned, it counts in equal parts for each of its possible sources.
+        // Until a transfer is assigned, its load is divided equally among its possible sources.
         var load = new Dictionary<ushort, double>();
         foreach ((_, _, ushort[] sources) in copies)
             Share(sources, 1);

@@ -4,13 +4,14 @@ using Torc.Core.Replication;
 namespace Torc.Core.Changes;
 
 /// <summary>
-/// When replicas that stay in a partition's set have to catch up before a move ends. What was acknowledged is on a quorum of the present set. The replicas that lack
-/// it, as many as a quorum leaves out, may be just those that stay. A quorum of the new set must hold it as well. Newcomers do, since their copies are complete. If the
-/// new quorum leaves out fewer replicas than the present one, those that stay pull from the present set until they lack nothing.
+/// Decides when the replicas that remain in a partition's set must catch up before a move ends. An acknowledged write
+/// is on a quorum of the current set, and must end up on a quorum of the new set. New replicas have it because they are
+/// in sync, but the remaining replicas may be exactly those that missed it. So if the new quorum leaves out fewer
+/// replicas than the current quorum, they must first pull all missing writes from the current set.
 /// </summary>
 /// <remarks>
-/// That is never so while a set keeps its size, or grows. It is when it shrinks, from 3 to 2 or 1, from 5 to 3. Judged for the whole set and for each
-/// data centre's part, so that a level of one data centre keeps its promise as well.
+/// This happens only when a set shrinks, for example from 3 to 2 or from 5 to 3. The rule is applied to the entire set
+/// and to each data center, so that local consistency levels keep their guarantees too.
 /// </remarks>
 public static class StayerRule
 {

@@ -3,28 +3,36 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Changes;
 
-/// <summary>What nodes last reported of themselves, each by the map that it acted on when it did.</summary>
+/// <summary>The state that each node last reported, relative to the cluster map that it used at the time.</summary>
 public interface IPlacementReports
 {
-    /// <summary>The epoch of the map that all shards of the node act on, durable there; 0 when nothing was heard of the node's present run.</summary>
+    /// <summary>
+    /// The epoch of the map that the node has persisted and that all its shards use, or 0 if it has not reported since
+    /// it started.
+    /// </summary>
     ulong MapEpochOf(ushort node);
 
-    /// <summary>Whether the node's copy of a partition is complete, by the map of that epoch.</summary>
+    /// <summary>Whether the node's replica of a partition is in sync, as of that epoch.</summary>
     bool IsComplete(ushort node, int partition);
 
-    /// <summary>Whether the node, which stays in the partition's set, has yet to catch up (<see cref="StayerRule"/>), by the map of that epoch.</summary>
+    /// <summary>
+    /// Whether a replica that remains in a shrinking set still has to catch up (<see cref="StayerRule"/>), as of that
+    /// epoch.
+    /// </summary>
     bool IsBehind(ushort node, int partition);
 }
 
 /// <summary>
-/// When the next map of a change may be proposed: see <see cref="ChangeSteps"/> for why. Each rule is asked of each data centre's part of a set, so that what a local
-/// level acknowledged is not lost either. That is stricter than to ask it of the whole set.
+/// The preconditions for proposing the next map of a topology change. <see cref="ChangeSteps"/> explains the reasons.
+/// Each rule is applied to every data center separately. That is stricter than applying it to the entire replica set,
+/// and also protects writes that were acknowledged at a local consistency level.
 /// </summary>
 public static class StepRules
 {
     /// <summary>
-    /// Whether a pending move may end. So many of the present set refuse requests from before the move that the others are no quorum. Every newcomer's copy is
-    /// complete. And a majority of the new set holds all that the present set acknowledged, or what a quorum of it would not miss (<see cref="StayerRule"/>).
+    /// Whether a pending move may end. Enough current replicas must refuse requests from before the move that the rest
+    /// cannot form a quorum. Every new replica must be in sync. A majority of the new set must be in sync and have
+    /// finished any catch-up that <see cref="StayerRule"/> requires.
     /// </summary>
     public static bool MayComplete(ClusterMap map, int partition, IPlacementReports reports)
     {
@@ -40,8 +48,8 @@ public static class StepRules
     }
 
     /// <summary>
-    /// The new set of a planned or pending move has a majority that lives, in each data centre. Requests have to meet it from when the move begins, so without one
-    /// nothing of the partition could be read or written.
+    /// Whether the new set of a planned or pending move has a live majority in each data center. Requests need that set
+    /// as soon as the move begins, so the partition would otherwise be unavailable.
     /// </summary>
     public static bool CanServe(ClusterMap map, int partition, Func<ushort, bool> isAlive)
     {
@@ -55,7 +63,10 @@ public static class StepRules
         return true;
     }
 
-    /// <summary>A change without moves left may end: of each partition so many refuse requests from before its last move ended that the others are no quorum.</summary>
+    /// <summary>
+    /// Whether a change may end: no moves are left, and in every partition too few replicas accept requests with an old
+    /// epoch to form a quorum.
+    /// </summary>
     public static bool MayFinish(ClusterMap map, IPlacementReports reports)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)
@@ -67,8 +78,9 @@ public static class StepRules
     }
 
     /// <summary>
-    /// Whether the replicas that do not answer by this map are too few for a quorum, in each data centre. So many may be gone for ever that the others cannot make sure
-    /// of that. Then it is enough that all others answer by this map: on the operator's word those that are gone answer nobody.
+    /// Whether, in each data center, the replicas that lack the partition's current epoch are too few for a quorum. If
+    /// too many are permanently gone to prove that, it is enough that all the others have the epoch, because the
+    /// operator has declared that gone nodes serve no requests.
     /// </summary>
     private static bool IsFenced(ClusterMap map, int partition, ReadOnlySpan<ushort> set, IPlacementReports reports)
     {
@@ -93,7 +105,9 @@ public static class StepRules
         return true;
     }
 
-    /// <summary>How many of the set are in the node's data centre, and how many of those suit.</summary>
+    /// <summary>
+    /// Counts the members of a set in the node's data center, and how many of them match a predicate.
+    /// </summary>
     private static (int Members, int Suit) Count(ClusterMap map, ReadOnlySpan<ushort> set, ushort node, Func<ushort, bool> suits)
     {
         int members = 0, suit = 0;

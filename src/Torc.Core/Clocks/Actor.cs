@@ -1,11 +1,13 @@
 namespace Torc.Core.Clocks;
 
 /// <summary>
-/// Who stamped a write: a node and one run of it. The incarnation is new at every start, so that a node that lost
-/// the end of its log cannot issue a stamp again that it has already given away.
+/// Identifies the process that issued a version, by node ID and incarnation. The incarnation changes at every start, so
+/// a node that has lost the end of its log cannot issue the same version twice.
 /// </summary>
-/// <param name="Value">Node id in the high 16 bits, incarnation in the low 48: a seed (32 bits, drawn at every start) over a
-/// start counter (16 bits).</param>
+/// <param name="Value">
+/// The node ID in the high 16 bits, and the incarnation in the low 48. The incarnation is a 32-bit random seed that is
+/// drawn at every start, followed by a 16-bit start counter.
+/// </param>
 public readonly record struct Actor(ulong Value)
 {
     public const int IncarnationBits = 48;

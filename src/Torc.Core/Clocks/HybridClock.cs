@@ -1,14 +1,14 @@
 namespace Torc.Core.Clocks;
 
 /// <summary>
-/// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) of one actor: stamps follow the wall
-/// clock while it goes forward and count on when it does not. Every stamp issued is above every earlier one, above
-/// every version observed and above the version it replaces; a counter that overflows carries into the milliseconds.
+/// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014). Timestamps follow the wall clock while it
+/// advances, and otherwise increment a counter, which overflows into the milliseconds. Each timestamp is greater than
+/// all that were issued or observed before, and than the version that it replaces.
 /// </summary>
 /// <remarks>
-/// No ceiling for stamps is kept on disk: each run of a node is another actor, so no restart can repeat a version. Data is never refused for its stamp: refusing it
-/// would lose an acknowledged write of a peer whose clock ran ahead.
-/// A node whose own clock is far off refuses client writes instead (Membership.PeerHealth).
+/// No high-water mark is persisted, because a restarted node is a new actor and so cannot repeat a version. Data is
+/// never rejected for a timestamp in the future, because that would lose an acknowledged write from a peer with a fast
+/// clock. Instead, a node whose own clock is far off refuses client writes (Membership.PeerHealth).
 /// </remarks>
 public sealed class HybridClock(Actor actor)
 {
@@ -16,10 +16,10 @@ public sealed class HybridClock(Actor actor)
 
     public Actor Actor { get; private set; } = actor;
 
-    /// <summary>The greatest stamp that was issued or observed.</summary>
+    /// <summary>The greatest timestamp that was issued or observed.</summary>
     public ulong Latest => _last;
 
-    /// <summary>The node became a member and was given an id: from now on it stamps under that.</summary>
+    /// <summary>Switches to a new actor after the node has joined a cluster and received its ID.</summary>
     public void Assume(Actor assigned) => Actor = assigned;
 
     /// <summary>The next version: above everything issued or observed so far, and above <paramref name="above"/>.</summary>
@@ -30,7 +30,9 @@ public sealed class HybridClock(Actor actor)
         return new Version(_last, Actor.Value);
     }
 
-    /// <summary>Later stamps will be above <paramref name="seen"/>. Ignores stamps that no decoder accepts.</summary>
+    /// <summary>
+    /// Advances the clock past <paramref name="seen"/>. Timestamps above the valid range are ignored.
+    /// </summary>
     public void Observe(Version seen)
     {
         if (seen.Stamp > _last && seen.Stamp <= Version.StampMax)

@@ -3,16 +3,21 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Clocks;
 
 /// <summary>
-/// The stamp of one write: totally ordered by (stamp, actor), the same order everywhere, as a number too.
-/// <see cref="None"/> is below every version that was ever issued and stands for "no write".
+/// The version of a write. Versions are totally ordered by (timestamp, actor), which is also their order as 128-bit
+/// numbers. <see cref="None"/> is below every issued version, and means "no write".
 /// </summary>
-/// <param name="Stamp">Hybrid logical clock: 48 bits of Unix milliseconds over a 16-bit counter.</param>
-/// <param name="ActorValue">The <see cref="Actor"/> that issued it: breaks ties.</param>
+/// <param name="Stamp">
+/// The hybrid logical clock timestamp: 48 bits of Unix milliseconds followed by a 16-bit counter.
+/// </param>
+/// <param name="ActorValue">The <see cref="Actor"/> (node process) that issued the version, which breaks ties.</param>
 public readonly record struct Version(ulong Stamp, ulong ActorValue) : IComparable<Version>
 {
     public const int CounterBits = 16;
 
-    /// <summary>The greatest stamp taken from a peer (the year 6429): leaves room to stamp above whatever was accepted.</summary>
+    /// <summary>
+    /// The greatest timestamp that is accepted from a peer (the year 6429). The clock can advance past it without
+    /// overflowing.
+    /// </summary>
     public const ulong StampMax = long.MaxValue;
 
     public static Version None => default;
@@ -27,14 +32,14 @@ public readonly record struct Version(ulong Stamp, ulong ActorValue) : IComparab
     public Actor Actor => new(ActorValue);
 
     /// <summary>
-    /// The least version above this one: above what this one is above, and below everything else that was or will be stamped. No clock issues it, because incarnations
-    /// are drawn at random; whoever makes it from the same version means the same.
+    /// The immediate successor, which supersedes this version but no later write. No clock issues it, because actor
+    /// values contain random bits. Any node may derive it, and all nodes that do so describe the same write.
     /// </summary>
     public Version Next => FromNumber(ToNumber() + 1);
 
     /// <summary>
-    /// The version that its own writer gives to what follows on it, without a look at the clock: above <see cref="Next"/>, which anybody may make, and below everything else that was
-    /// or will be stamped.
+    /// The version for a follow-up write by the same writer, derived without reading the clock. It is above
+    /// <see cref="Next"/>, which any node may derive, and below every later version that a clock issues.
     /// </summary>
     public Version Following => FromNumber(ToNumber() + 2);
 

@@ -1,18 +1,20 @@
 namespace Torc.Core.Consensus;
 
 /// <summary>
-/// A voter: promises and accepts for the one epoch whose map it holds. An answer leaves only when the state that it speaks of is durable:
-/// <see cref="TakeUnsaved"/> hands out the state to save, and <see cref="TakeAnswer"/> gives an answer only after <see cref="Saved"/> has told
-/// that its state, or a later one, is on disk.
+/// A Paxos acceptor that votes on the successor of this node's cluster map. A reply is sent only when the state that it
+/// reports is durable: <see cref="TakeUnsaved"/> returns the state to save, and <see cref="TakeAnswer"/> releases a
+/// reply only after <see cref="Saved"/> has confirmed that state or a later one.
 /// </summary>
 /// <remarks>
-/// That holds for refusals too: they tell of a promise. The source is Lamport's "Paxos Made Simple", one instance an epoch; there is no
-/// log and no leader, because maps change rarely. Whoever is not among the voters with the birth of its own data directory, such
-/// as a voter whose disk was wiped, answers nothing at all: it may have forgotten what it promised.
+/// Rejections wait too, because they reveal a promise. The algorithm is from Lamport's "Paxos Made Simple", with one
+/// instance per epoch. There is no log and no leader, because maps rarely change. A node votes only if the map lists it
+/// with its current birth (data directory ID), because a wiped voter has forgotten its promises.
 /// </remarks>
 public sealed class Acceptor
 {
-    /// <summary>Answers that wait for the disk; what comes while so many wait is dropped, as a network may do.</summary>
+    /// <summary>
+    /// The maximum number of replies that wait for the disk. Further messages are dropped, which Paxos tolerates.
+    /// </summary>
     public const int WaitingMax = 64;
 
     private readonly Voter _self;
@@ -22,8 +24,8 @@ public sealed class Acceptor
     private ulong _stateNumber, _handedOut, _saved;
 
     /// <param name="self">This node and the birth of its data directory.</param>
-    /// <param name="electorate">Of the map that this node holds durably.</param>
-    /// <param name="saved">The state that the last run saved, or null.</param>
+    /// <param name="electorate">The voters of the map that this node has persisted.</param>
+    /// <param name="saved">The state that was saved before the last restart, or null.</param>
     public Acceptor(Voter self, Electorate electorate, AcceptorState? saved)
     {
         _self = self;
@@ -36,7 +38,8 @@ public sealed class Acceptor
     public bool IsVoter => _electorate.IndexOf(_self) >= 0;
 
     /// <summary>
-    /// This node now holds a newer map, durably. What was promised for the one before is of no more use: whoever asks is told that it was decided.
+    /// Moves to a newer map, which must be durable. Older promises are discarded, because requests for the old epoch
+    /// are now answered with the new epoch.
     /// </summary>
     public void Advance(Electorate electorate)
     {
@@ -47,16 +50,16 @@ public sealed class Acceptor
         _waiting.Clear();
     }
 
-    /// <summary>A <see cref="ConsensusKind.Prepare"/> or <see cref="ConsensusKind.Accept"/> arrived.</summary>
-    /// <param name="message">The question.</param>
-    /// <param name="from">The node that it came from, and that the answer goes to.</param>
+    /// <summary>Handles a <see cref="ConsensusKind.Prepare"/> or <see cref="ConsensusKind.Accept"/> message.</summary>
+    /// <param name="message">The proposer's request.</param>
+    /// <param name="from">The node to reply to.</param>
     public void Receive(ConsensusMessage message, ushort from)
     {
         if (message.Kind is not (ConsensusKind.Prepare or ConsensusKind.Accept) || _waiting.Count >= WaitingMax)
             return;
         if (message.Epoch != _electorate.Epoch)
         {
-            // Says nothing about any promise, only about the map, which is durable.
+            // This reply reveals no promise, only the epoch of the map, which is already durable.
             Wait(from, new ConsensusMessage(ConsensusKind.OtherEpoch, _electorate.Epoch, _self, message.Ballot, Ballot.None, default));
             return;
         }
@@ -70,7 +73,10 @@ public sealed class Acceptor
             Accept(message, from);
     }
 
-    /// <summary>The state to save, when there is one that was not handed out yet, and the number to tell <see cref="Saved"/>.</summary>
+    /// <summary>
+    /// Returns true if the state has changed since the last call. The caller must save it, and pass its number to
+    /// <see cref="Saved"/>.
+    /// </summary>
     public bool TakeUnsaved(out AcceptorState state, out ulong number)
     {
         state = _state;
@@ -80,14 +86,17 @@ public sealed class Acceptor
         return isNew;
     }
 
-    /// <summary>The state of this number is durable, and none that was handed out before it will be written any more. Not every state has to be saved.</summary>
+    /// <summary>
+    /// Reports that the state with this number is durable, and that no earlier state will overwrite it. Intermediate
+    /// states may be skipped.
+    /// </summary>
     public void Saved(ulong number)
     {
         Check.That(number <= _handedOut);
         _saved = Math.Max(_saved, number);
     }
 
-    /// <summary>The next answer that may leave now.</summary>
+    /// <summary>Dequeues the next reply if its state is durable.</summary>
     public bool TakeAnswer(out ushort to, out ConsensusMessage message)
     {
         bool isReady = _waiting.TryPeek(out (ulong StateNumber, Answer Answer) next) && next.StateNumber <= _saved;

@@ -3,18 +3,18 @@ using System.Diagnostics.CodeAnalysis;
 namespace Torc.Core.Consensus;
 
 /// <summary>
-/// All that a voter must never forget while it holds the map of <see cref="Epoch"/>; a value, replaced and never mutated.
+/// The immutable Paxos state that a voter must persist while it has the cluster map of <see cref="Epoch"/>.
 /// <code>
 /// +----------+----------+---------+------------------+------------------+----------------+
 /// | format 1 | epoch  8 | birth 8 | promised  8 + 8  | accepted  8 + 8  | value, a blob  |
 /// +----------+----------+---------+------------------+------------------+----------------+
 /// </code>
 /// </summary>
-/// <param name="Epoch">The instance that it belongs to.</param>
-/// <param name="Birth">The data directory that it belongs to.</param>
-/// <param name="Promised">Nothing below this is promised or accepted any more.</param>
-/// <param name="Accepted">The ballot of <paramref name="Value"/>; none while nothing was accepted.</param>
-/// <param name="Value">What was accepted last; empty for none.</param>
+/// <param name="Epoch">The map epoch, which identifies the Paxos instance.</param>
+/// <param name="Birth">The random ID of the data directory that the state belongs to.</param>
+/// <param name="Promised">The highest ballot promised. Lower ballots are rejected.</param>
+/// <param name="Accepted">The ballot of <paramref name="Value"/>, or None if nothing was accepted.</param>
+/// <param name="Value">The last accepted value, or empty.</param>
 public sealed record AcceptorState(ulong Epoch, ulong Birth, Ballot Promised, Ballot Accepted, ReadOnlyMemory<byte> Value)
 {
     private const byte Format = 1;
@@ -29,7 +29,7 @@ public sealed record AcceptorState(ulong Epoch, ulong Birth, Ballot Promised, Ba
         to.WriteBlob(Value.Span);
     }
 
-    /// <summary>False for anything that is not the encoding of a state.</summary>
+    /// <summary>Returns false if the bytes are not a valid encoded state.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out AcceptorState? state)
     {
         state = null;

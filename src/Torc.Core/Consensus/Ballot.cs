@@ -2,14 +2,14 @@ using Torc.Core.Clocks;
 
 namespace Torc.Core.Consensus;
 
-/// <summary>The number of one attempt to have a value decided: totally ordered, and never used for two attempts.</summary>
+/// <summary>A Paxos ballot number. Ballots are totally ordered, and each attempt has a unique one.</summary>
 /// <remarks>
-/// The proposer is an <see cref="Actor"/>: one run of a node. A node that restarts has forgotten its rounds, and must not count answers to an attempt of its earlier
-/// run.
+/// The proposer is an <see cref="Actor"/>, which changes at every restart. A restarted node has forgotten its rounds,
+/// and must not count replies to its earlier attempts.
 /// </remarks>
 public readonly record struct Ballot(ulong Round, Actor Proposer) : IComparable<Ballot>
 {
-    /// <summary>Below every attempt's.</summary>
+    /// <summary>Lower than every real ballot.</summary>
     public static Ballot None => default;
 
     public int CompareTo(Ballot other) =>

@@ -2,49 +2,57 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Torc.Core.Consensus;
 
-/// <summary>Sent: the numbers are frozen.</summary>
+/// <summary>The Paxos message types. The numbers are sent to peers, so they must not change.</summary>
 public enum ConsensusKind : byte
 {
-    /// <summary>To acceptors: promise to accept nothing of a lower ballot, and tell what was accepted.</summary>
+    /// <summary>Asks acceptors to reject lower ballots from now on, and to report any accepted value.</summary>
     Prepare = 1,
 
-    /// <summary>The promise; <see cref="ConsensusMessage.Accepted"/> and the value are what was accepted, if anything.</summary>
+    /// <summary>
+    /// Grants a promise. <see cref="ConsensusMessage.Accepted"/> and the value describe the last accepted proposal, if
+    /// any.
+    /// </summary>
     Promised = 2,
 
-    /// <summary>To acceptors: accept this value.</summary>
+    /// <summary>Asks acceptors to accept the value.</summary>
     Accept = 3,
 
     /// <summary>The value of this ballot is accepted.</summary>
     Accepted = 4,
 
-    /// <summary>A higher ballot was promised: <see cref="ConsensusMessage.Accepted"/> is that one.</summary>
+    /// <summary>
+    /// Rejects a request. <see cref="ConsensusMessage.Accepted"/> is the higher ballot that was promised.
+    /// </summary>
     Outbid = 5,
 
-    /// <summary>The sender does not hold the map of that epoch: <see cref="ConsensusMessage.Epoch"/> is the epoch that it holds.</summary>
+    /// <summary>
+    /// The sender has a different cluster map, whose epoch is in <see cref="ConsensusMessage.Epoch"/>.
+    /// </summary>
     OtherEpoch = 6,
 
-    /// <summary>To all: the value was decided.</summary>
+    /// <summary>Announces the decided value.</summary>
     Decided = 7,
 }
 
 /// <summary>
-/// What voters and proposers tell each other, in one form for all kinds (docs/internals/formats/cluster-map.md). Little-endian.
+/// A message between proposers and voters. All kinds share one little-endian format
+/// (docs/internals/formats/cluster-map.md).
 /// <code>
 /// +----------+---------+----------+------------+------------+-----------------+------------------+-----------------+
 /// | format 1 | kind  1 | epoch  8 | sender   2 | birth    8 | ballot   8 + 8  | accepted  8 + 8  | value, a blob   |
 /// +----------+---------+----------+------------+------------+-----------------+------------------+-----------------+
 /// </code>
 /// </summary>
-/// <param name="Kind">What it says.</param>
-/// <param name="Epoch">The instance: what follows the map of this epoch is being decided.</param>
-/// <param name="Sender">Who says it; answers count for a voter only with the birth that the voter's map names.</param>
-/// <param name="Ballot">The attempt that asks or is answered.</param>
-/// <param name="Accepted">Depends on the kind.</param>
-/// <param name="Value">Opaque; empty stands for none, so a value has at least one byte.</param>
+/// <param name="Kind">The message type.</param>
+/// <param name="Epoch">The Paxos instance, which decides the successor of the map with this epoch.</param>
+/// <param name="Sender">The sender. A vote counts only if its birth (data directory ID) matches the map.</param>
+/// <param name="Ballot">The ballot of the request, which a reply repeats.</param>
+/// <param name="Accepted">A second ballot, whose meaning is described in <see cref="ConsensusKind"/>.</param>
+/// <param name="Value">The opaque value. Empty means no value, so a real value has at least one byte.</param>
 public sealed record ConsensusMessage(
     ConsensusKind Kind, ulong Epoch, Voter Sender, Ballot Ballot, Ballot Accepted, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>More than the largest cluster map takes.</summary>
+    /// <summary>Large enough for any cluster map.</summary>
     public const int ValueBytesMax = 8 << 20;
 
     private const byte Format = 1;
@@ -61,7 +69,7 @@ public sealed record ConsensusMessage(
         to.WriteBlob(Value.Span);
     }
 
-    /// <summary>False for anything that is not the encoding of a message.</summary>
+    /// <summary>Returns false if the bytes are not a valid encoded message.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConsensusMessage? message)
     {
         message = null;

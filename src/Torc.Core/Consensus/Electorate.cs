@@ -2,12 +2,12 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Consensus;
 
-/// <summary>One who votes: a node with the data directory that it had when it was made a voter.</summary>
+/// <summary>Identifies a voter by its node ID and its birth, the random ID of its data directory.</summary>
 public readonly record struct Voter(ushort Node, ulong Birth);
 
 /// <summary>
-/// Who decides the map that follows the map of <see cref="Epoch"/>. Each epoch is an instance of consensus of its own, and has its own
-/// electorate, named by its map.
+/// The voters that decide the successor of the cluster map with <see cref="Epoch"/>. Each epoch is a separate Paxos
+/// instance, whose voters are listed in that epoch's map.
 /// </summary>
 public sealed class Electorate
 {
@@ -30,6 +30,6 @@ public sealed class Electorate
 
     public int Majority => _voters.Length / 2 + 1;
 
-    /// <summary>Index of a voter, or -1. A node that lost its data directory has another birth, and is none.</summary>
+    /// <summary>Returns the index of a voter, or -1. A wiped node has a new birth, so it is not found.</summary>
     public int IndexOf(Voter voter) => Array.IndexOf(_voters, voter);
 }

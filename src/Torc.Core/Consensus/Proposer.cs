@@ -9,28 +9,32 @@ public enum ProposalOutcome
 
     Running,
 
-    /// <summary>A majority accepted <see cref="Proposer.Decided"/>: this node's value, or one that another proposer had begun with.</summary>
+    /// <summary>A majority accepted <see cref="Proposer.Decided"/>, which may be another proposer's value.</summary>
     Decided,
 
-    /// <summary>A voter holds a newer map already: fetch it and see whether the change is still wanted.</summary>
+    /// <summary>
+    /// A voter already has a newer map. The caller should fetch it and check whether the change is still needed.
+    /// </summary>
     Overtaken,
 
-    /// <summary>No majority answered in so many attempts. The value may still be decided, by a later proposer that finds it accepted.</summary>
+    /// <summary>
+    /// No attempt reached a majority. A later proposer may still find the value accepted and get it decided.
+    /// </summary>
     GaveUp,
 }
 
 /// <summary>
-/// Gets a value decided for one epoch. In two rounds: a majority promises, and if one of it has accepted a value, the one of the
-/// highest ballot takes the place of this node's own; then a majority accepts.
+/// A Paxos proposer for one cluster map epoch. It first collects promises from a majority. If any of those voters has
+/// accepted a value, the value with the highest ballot replaces this node's own. It then asks a majority to accept.
 /// <code>
 ///  Idle ──Propose──► preparing ──majority promised──► accepting ──majority accepted──► Decided
-///                        ▲  └──────── outbid or late ──────┘
+///                        ▲  └──── preempted or timed out ──┘
 ///                        └── pause, higher round ──┘              after AttemptsMax ──► GaveUp
 /// </code>
 /// </summary>
 /// <remarks>
-/// One proposer serves an epoch for the whole run of a process, whatever it proposes: its rounds only rise, so that no ballot is used
-/// for two values. Answers count once for each voter, and only with the birth that the epoch's map names.
+/// A process must use the same instance for all its proposals in an epoch, so that rounds only increase and no ballot
+/// is used for two values. Each voter counts once, and only if its birth (data directory ID) matches the map.
 /// </remarks>
 public sealed class Proposer
 {
@@ -49,10 +53,10 @@ public sealed class Proposer
     private long _wakeMicros;
 
     /// <param name="self">This node; it need not be a voter.</param>
-    /// <param name="actor">This node in this run: no other run may have the same.</param>
-    /// <param name="electorate">Who decides.</param>
+    /// <param name="actor">Identifies this process, and must be unique across restarts.</param>
+    /// <param name="electorate">The voters.</param>
     /// <param name="tunables">Timeouts and limits.</param>
-    /// <param name="random">For pauses.</param>
+    /// <param name="random">The source of backoff jitter.</param>
     public Proposer(Voter self, Actor actor, Electorate electorate, ProposerTunables tunables, SeededRandom random)
     {
         Check.That(actor.NodeId == self.Node);
@@ -78,10 +82,12 @@ public sealed class Proposer
     /// <summary>The decided value; empty until then.</summary>
     public ReadOnlyMemory<byte> Decided { get; private set; }
 
-    /// <summary>A voter answered from an older epoch: it needs the map of this one before it can vote. -1 for none.</summary>
+    /// <summary>
+    /// The ID of a voter that replied from an older epoch and needs the current map before it can vote, or -1.
+    /// </summary>
     public int VoterBehind { get; private set; } = -1;
 
-    /// <summary>Proposes a value; again after <see cref="ProposalOutcome.GaveUp"/>.</summary>
+    /// <summary>Proposes a value. It may be called again after <see cref="ProposalOutcome.GaveUp"/>.</summary>
     public void Propose(ReadOnlyMemory<byte> value, Instant now)
     {
         Check.That(Outcome is ProposalOutcome.Idle or ProposalOutcome.GaveUp);
@@ -92,7 +98,7 @@ public sealed class Proposer
         Prepare(now);
     }
 
-    /// <summary>An answer of a voter, or a decision that another proposer tells.</summary>
+    /// <summary>Handles a voter's reply, or another proposer's announcement of the decision.</summary>
     public void Receive(ConsensusMessage message, Instant now)
     {
         int voter = _electorate.IndexOf(message.Sender);
@@ -122,7 +128,7 @@ public sealed class Proposer
         }
     }
 
-    /// <summary>Time has passed.</summary>
+    /// <summary>Times out the current attempt, or starts the next one when the backoff has ended.</summary>
     public void Tick(Instant now)
     {
         if (Outcome != ProposalOutcome.Running || now.MonotonicMicros < _wakeMicros)
@@ -133,7 +139,7 @@ public sealed class Proposer
             Pause(now);
     }
 
-    /// <summary>The next message to send.</summary>
+    /// <summary>Dequeues the next message to send.</summary>
     public bool TakeMessage(out ushort to, out ConsensusMessage message)
     {
         bool isThere = _outbox.TryDequeue(out (ushort To, ConsensusMessage Message) next);

@@ -11,7 +11,7 @@ public readonly record struct ChangedElement(byte[] Name, byte[] Value, double S
     /// <summary>The index in a list: before the change if it was removed, and afterward if it was added.</summary>
     public int Index { get; init; }
 
-    /// <summary>No element follows it in its row.</summary>
+    /// <summary>Whether this is the last element of its collection.</summary>
     public bool IsLast { get; init; }
 }
 
@@ -20,7 +20,7 @@ public readonly record struct ChangedElement(byte[] Name, byte[] Value, double S
 /// has changed or moved is in both lists. Comparing values, instead of asking commands, covers every command.
 /// </summary>
 /// <param name="kind">The type of both values.</param>
-/// <param name="bytesMax">The comparison gives up when it has collected this much.</param>
+/// <param name="bytesMax">The comparison stops when the collected elements exceed this size.</param>
 public sealed class ElementDifference(RowKind kind, int bytesMax)
 {
     /// <summary>Makes very short elements count toward the limit.</summary>
@@ -48,7 +48,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         now.MoveNext();
         while (oldLeft + nowLeft > 0 && !IsTooLarge)
         {
-            // After a mismatch, only the longer rest advances, so that the two line up again.
+            // After a mismatch, only the side with more elements left advances, so that the two line up again.
             bool isSame = oldLeft > 0 && nowLeft > 0 && AreSame(old, now);
             bool advancesOld = isSame || oldLeft >= nowLeft, advancesNow = isSame || nowLeft >= oldLeft;
             if (advancesOld)
@@ -86,7 +86,10 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         old.Name.SequenceEqual(now.Name) && old.Value.SequenceEqual(now.Value)
         && old.Score == now.Score && old.DeadlineMs == now.DeadlineMs;
 
-    /// <summary>Every element takes at least a byte, which narrows the search for a change at either end.</summary>
+    /// <summary>
+    /// Finds the list index at a byte offset by binary search. Every element takes at least a byte, which narrows the
+    /// search for a change at either end.
+    /// </summary>
     private static int IndexAt(ElementContent content, long offset, long length)
     {
         int low = offset + length == content.Length ? (int)Math.Max(content.Count - length, 0) : 0;

@@ -27,7 +27,10 @@ public enum FeedState : byte
 
     Active = 3,
 
-    /// <summary>Nothing is captured or relayed, and the streams and outboxes are being deleted.</summary>
+    /// <summary>
+    /// Nothing is captured or relayed. The streams and the outboxes (per-key queues of unrelayed entries) are being
+    /// deleted.
+    /// </summary>
     Dropping = 4,
 }
 
@@ -43,8 +46,11 @@ public enum FeedFault : byte
 /// <param name="Id">The epoch of the map that added the feed, so it is never reused.</param>
 /// <param name="Name">Unique in the cluster, across all databases.</param>
 /// <param name="Database">The number by which clients select the database.</param>
-/// <param name="Place">The keyspace of the database's rows. It is fixed, because SWAPDB is refused.</param>
-/// <param name="Prefix">May be empty.</param>
+/// <param name="Place">
+/// The number under which the database's rows are stored. It is fixed, because SWAPDB is refused for a database with a
+/// feed.
+/// </param>
+/// <param name="Prefix">The prefix of the keys that the feed covers. It may be empty.</param>
 public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte Place, byte[] Prefix)
 {
     public const int NameLengthMax = 64;

@@ -5,16 +5,17 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Feeds;
 
 /// <summary>
-/// Reads one entry of an outbox. A key has one outbox for each feed that covers it. The outbox is an ordinary list
-/// (<see cref="RowKind.List"/>) with one entry per element, oldest first, so list commands work on it. An entry has
-/// exactly the fields of the stream entry that it becomes:
+/// Reads one entry of an outbox, which queues a key's changes until they are relayed to a change feed's stream. A key
+/// has one outbox for each feed that covers it. The outbox is an ordinary list (<see cref="RowKind.List"/>) with one
+/// entry per element, oldest first, so list commands work on it. An entry has exactly the fields of the stream entry
+/// that it becomes:
 /// <code>
 ///  ( varint length | name | varint length | value )*
 /// </code>
 /// </summary>
 public ref struct FeedEntry(ReadOnlySpan<byte> entry)
 {
-    /// <summary>The most bytes of values in an entry. An entry with more is marked as truncated instead.</summary>
+    /// <summary>The maximum size of the values in an entry. A larger entry is marked as truncated instead.</summary>
     public const int ValueBytesMax = 256 << 10;
 
     /// <summary>Writes of a key are refused while its outbox is larger than this.</summary>
@@ -41,7 +42,7 @@ public ref struct FeedEntry(ReadOnlySpan<byte> entry)
         WriteField(to, name, digits[..length]);
     }
 
-    /// <summary>Makes an entry the fields of the next entry of a stream.</summary>
+    /// <summary>Copies an outbox entry's fields into a new stream entry.</summary>
     public static void CopyTo(ReadOnlySpan<byte> entry, NewStreamFields fields)
     {
         int count = 0;

@@ -1,4 +1,4 @@
-// The keys of a feed's rows.
+// The keys of a change feed's rows. An outbox queues one key's changes until they are relayed to a stream.
 //
 //   stream   __feed__:NAME:INDEX                 in the feed's database
 //   outbox   '{' tag 2 '}' | feed ID 8 | key     in the outbox keyspace, which clients cannot select

@@ -5,16 +5,18 @@ namespace Torc.Core.Feeds;
 /// <summary>Work that was done for a feed in a certain state, and that the next cluster map should record.</summary>
 public sealed record FeedProgress(ulong Id, FeedState State)
 {
-    /// <summary>The snapshot has covered this many partitions, from the first on.</summary>
+    /// <summary>The number of leading partitions that the snapshot has finished.</summary>
     public int SnapshotPartitions { get; init; }
 
-    /// <summary>The snapshot has left out a key. That is recorded before the partitions are.</summary>
+    /// <summary>
+    /// Whether the snapshot had to skip a key. The map records this fault before any further progress.
+    /// </summary>
     public bool HasSkippedKey { get; init; }
 
-    /// <summary>No entry ID of the deleted streams had a later time.</summary>
+    /// <summary>When a feed is dropped, an upper bound on the time in the entry IDs of its deleted streams.</summary>
     public long LastMs { get; init; }
 
-    /// <summary>Returns the next map, or null if the feed is already further.</summary>
+    /// <summary>Returns the next map, or null if the map already reflects this progress.</summary>
     public ClusterMap? ApplyTo(ClusterMap map) => map.Feeds.Find(Id) switch
     {
         null => null,

@@ -6,8 +6,8 @@ namespace Torc.Core.Feeds;
 public static class FeedSteps
 {
     /// <summary>
-    /// Adds a feed, and assigns its ID and place. Every partition counts as changed, so a replica that has this map
-    /// refuses the requests of nodes that do not know the feed.
+    /// Adds a feed, and assigns its ID and its database's storage number. It raises every partition's epoch, so a
+    /// replica that has this map refuses the requests of nodes that do not know the feed.
     /// </summary>
     public static ClusterMap Add(ClusterMap map, FeedDefinition feed)
     {
@@ -24,7 +24,7 @@ public static class FeedSteps
     }
 
     /// <summary>
-    /// Changes a feed's state. If that changes what a transaction has to record, every partition counts as changed too.
+    /// Changes a feed's state. If that starts or stops the recording of writes, it also raises every partition's epoch.
     /// </summary>
     public static ClusterMap Advance(ClusterMap map, ulong id, FeedState state)
     {

@@ -12,7 +12,9 @@ public static class FeedStream
     /// <summary>A smaller last block is rewritten with the new entries, so a slow feed has no tiny blocks.</summary>
     private const int ReopenedBlockBytesMax = 1 << 10;
 
-    /// <summary>About the most that one trim removes by age, which keeps its turn short.</summary>
+    /// <summary>
+    /// The approximate limit on the bytes that one trim removes by age, so that it does not block the shard for long.
+    /// </summary>
     private const int AgedBytesMax = 8 << 20;
 
     /// <summary>The size of the entries, without the consumer groups.</summary>
@@ -33,7 +35,10 @@ public static class FeedStream
     /// <summary>The last ID of a new stream. No entry has it.</summary>
     public static StreamId OriginOf(FeedDefinition feed) => new((ulong)feed.StartMs, 0);
 
-    /// <summary>Writes the patch that appends outbox entries. Each entry is preceded by its length as a u32.</summary>
+    /// <summary>
+    /// Writes the patch that appends captured changes (see <see cref="FeedEntry"/>). Each entry is preceded by its
+    /// length as a u32.
+    /// </summary>
     public static void WriteAppend(in StreamView stream, ReadOnlySpan<byte> entries, long nowMs, ByteWriter to)
     {
         using var builder = new StreamBuilder();

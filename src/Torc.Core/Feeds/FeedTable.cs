@@ -8,7 +8,9 @@ namespace Torc.Core.Feeds;
 /// <summary>The feeds of a cluster map, in order of ID. It is immutable.</summary>
 public sealed class FeedTable
 {
-    /// <summary>A write compares its key with the prefix of every feed in its database.</summary>
+    /// <summary>
+    /// Limits the number of feeds, because a write compares its key with the prefix of every feed in its database.
+    /// </summary>
     public const int FeedsMax = 64;
 
     private readonly FeedDefinition[][] _capturingByPlace = [];
@@ -32,10 +34,12 @@ public sealed class FeedTable
 
     public bool IsEmpty { get; }
 
-    /// <summary>No entry ID of a removed feed has a later time, so a new feed starts after it.</summary>
+    /// <summary>An upper bound on the time in the entry IDs of all removed feeds. A new feed starts after it.</summary>
     public long RetiredMs { get; }
 
-    /// <summary>The feeds that capture writes in the database that is stored at a place.</summary>
+    /// <summary>
+    /// The feeds that capture writes in the database with a storage number (see <see cref="DatabaseMapping"/>).
+    /// </summary>
     public ReadOnlySpan<FeedDefinition> At(byte place) =>
         place < _capturingByPlace.Length ? _capturingByPlace[place] : default;
 
@@ -74,7 +78,9 @@ public sealed class FeedTable
         return null;
     }
 
-    /// <summary>Breaks all feeds, because any partition can hold their keys and outboxes.</summary>
+    /// <summary>
+    /// Marks all feeds as broken after data loss, because any partition can hold their keys and queued entries.
+    /// </summary>
     internal FeedTable WithLostWrites() =>
         new([.. All.Select(static feed => feed with { Fault = FeedFault.LostWrites })], RetiredMs);
 

@@ -6,9 +6,9 @@ namespace Torc.Core.Feeds;
 /// <summary>
 /// The feeds' part of a cluster map. It is empty until the first feed is created.
 /// <code>
-///  table: retired time 8, then the feeds
-///  feed:  ID 8, name, database 1, place 1, prefix, state 1, streams 2, values 1, snapshot 1, maximum age 8,
-///         maximum bytes 8, start time 8, partitions in the snapshot 2, fault 1
+///  table: FeedTable.RetiredMs 8, then the feeds
+///  feed:  ID 8, name, database 1, storage number 1, prefix, state 1, streams 2, values 1, snapshot 1,
+///         maximum age 8, maximum bytes 8, start time 8, partitions in the snapshot 2, fault 1
 /// </code>
 /// </summary>
 internal static class FeedTableCodec
@@ -39,7 +39,7 @@ internal static class FeedTableCodec
         return to.Written.ToArray();
     }
 
-    /// <summary>Fails for an unused table too, because a map leaves that out.</summary>
+    /// <summary>Returns false for malformed bytes, and for an unused table, which a map must omit.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out FeedTable? table)
     {
         table = null;

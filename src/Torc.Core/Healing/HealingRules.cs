@@ -24,7 +24,9 @@ internal sealed class HealingRules
 
     private const int PlacementsMax = 16;
 
-    /// <summary>By dead node and spare. The rules run every second, and planning a large cluster is slow.</summary>
+    /// <summary>
+    /// Caches plans by dead node and spare, because the rules run every second and planning a large cluster is slow.
+    /// </summary>
     private readonly Dictionary<(ushort Dead, NodeInfo? Spare), PlacementPlan> _placements = [];
     private ClusterMap? _planned;
 

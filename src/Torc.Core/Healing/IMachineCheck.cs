@@ -28,7 +28,7 @@ public enum MachineState
     Gone,
 }
 
-/// <summary>One question to an <see cref="IMachineCheck"/>.</summary>
+/// <summary>One request to an <see cref="IMachineCheck"/>.</summary>
 public sealed class MachineInquiry(NodeInfo node)
 {
     private volatile MachineState _state;
@@ -38,7 +38,9 @@ public sealed class MachineInquiry(NodeInfo node)
 
     public MachineState State => _state;
 
-    /// <summary>The node may no longer be given up. A check that deletes or powers off anything must stop.</summary>
+    /// <summary>
+    /// Whether self-healing has withdrawn the request. A check that deletes or powers off anything must then stop.
+    /// </summary>
     public bool IsRevoked => _isRevoked;
 
     public void Revoke() => _isRevoked = true;

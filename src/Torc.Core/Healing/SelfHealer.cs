@@ -1,12 +1,13 @@
 // Gives up a node that is permanently lost, so that its keys get all their replicas back without an operator.
 //
-// Silence never decides, because a node that is cut off is as silent as a dead one. A node is given up only when:
+// Silence alone is not enough, because a node that is cut off is as silent as a dead one. A node is given up only when:
 //   1. No member has heard from it for the configured delay.
 //   2. HealingRules finds that the remaining replicas are safe.
 //   3. The IMachineCheck confirms that its machine is gone. The inquiry is revoked as soon as 1 or 2 no longer holds.
 //
-// Every member keeps the times, but only the driver of cluster changes asks the check and proposes a map. The map is
-// the one that 'torc remove' or 'torc replace' would propose, so two nodes that both act cannot both succeed.
+// Every member tracks the outage times, but only the node that drives cluster changes runs the check and proposes a
+// map. The map is the one that 'torc remove' or 'torc replace' would propose, so two nodes that both act cannot both
+// succeed.
 
 using Torc.Core.Maps;
 using Torc.Core.Scaling;
@@ -74,7 +75,7 @@ public sealed class SelfHealer
     }
 
     /// <summary>Requires <see cref="HasOutage"/>. Returns the map to propose, or null.</summary>
-    /// <param name="cluster">What this node sees.</param>
+    /// <param name="cluster">This node's view of the cluster.</param>
     /// <param name="delayMicros">How long a node must have been down.</param>
     /// <param name="check">Confirms the loss.</param>
     public ClusterMap? Decide(ClusterSnapshot cluster, long delayMicros, IMachineCheck check)

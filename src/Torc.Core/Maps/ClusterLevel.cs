@@ -2,20 +2,26 @@
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// The level of a cluster: which formats and features all its members know. It is part of the cluster map (the map's format number is the level), so the
-/// members agree on it; what came with a level is used only once the map has it.
+/// The cluster level is the version of the formats and features that all members support. It is stored in the cluster
+/// map as its format number, so all members agree on it. A feature is used only after the map has reached its level.
 /// </summary>
 /// <remarks>
-/// A node knows the levels from <see cref="Oldest"/> to its newest, so nodes of neighbouring versions work together at the lower one. When every
-/// member knows a higher level the driver of changes has a map decided that has it (<see cref="Changes.ChangeSteps.RaiseLevel"/>). A level never goes down: what was written at
-/// it stays. An operator who wants to be able to go back to the version before keeps its level with <c>level-max</c> meanwhile.
+/// A node supports all levels from <see cref="Oldest"/> to its newest, so different releases work together at the lower
+/// level. When every member supports a higher level, the cluster raises it automatically
+/// (<see cref="Changes.ChangeSteps.RaiseLevel"/>). The level never decreases, because data in the newer formats
+/// persists. To keep a downgrade possible, an operator pins the level with <c>level-max</c>.
 /// <list type="table">
 /// <item><term>2</term><description>Cluster maps with states, voters and moves.</description></item>
-/// <item><term>3</term><description>Nodes tell the levels that they know when a link opens and with heartbeats. A replication factor for each data centre. Writes are relayed in other data centres. Nodes that are gone for ever. Garbage floors: replicas agree on them, and tell them with their roots.</description></item>
-/// <item><term>4</term><description>Exact changes: what depends on the old value is made under a promise of a quorum, and rows name the changes in them.</description></item>
-/// <item><term>5</term><description>Hashes, sets, sorted sets, lists and streams. Publish and subscribe. Units of commands: transactions and scripts. Keyspaces change places. Each coordinator's total of a number. Users. Indexes. Scaling. Garbage floors without nodes that are away. Policies of keyspaces.</description></item>
-/// <item><term>6</term><description>Garbage floors without gone nodes.
-/// A database is fenced while its conflict policy is changed.</description></item>
+/// <item><term>3</term><description>Nodes report their supported levels in handshakes and heartbeats. A replication
+/// factor per data center. Relayed writes between data centers. Permanently lost (gone) nodes. Tombstone GC watermarks,
+/// which replicas agree on and send with their Merkle roots.</description></item>
+/// <item><term>4</term><description>Atomic read-modify-write with Paxos promises. Rows record request
+/// IDs.</description></item>
+/// <item><term>5</term><description>Hashes, sets, sorted sets, lists and streams. Pub/sub. Transactions and scripts.
+/// SWAPDB. Per-coordinator counter totals. Users. Indexes. Autoscaling. GC watermarks that advance while nodes are
+/// down. Conflict policies.</description></item>
+/// <item><term>6</term><description>GC watermarks that advance without gone nodes. A database is fenced while its
+/// conflict policy is changed.</description></item>
 /// <item><term>7</term><description>Transactions commit atomically across partitions. Commands on one key take
 /// one round trip. A new cluster places its replicas in a ring.</description></item>
 /// <item><term>8</term><description>Transactions on busy keys run at one node. A database has a pipeline order.
@@ -29,58 +35,71 @@ public static class ClusterLevel
 
     public const byte Newest = 9;
 
-    /// <summary>From this level on a map can say a number of copies for each data centre.</summary>
+    /// <summary>From this level on a map can have a replication factor for each data center.</summary>
     public const byte CopiesByDataCentre = 3;
 
-    /// <summary>From this level on one copy of a write crosses to another data centre, and is passed on there.</summary>
+    /// <summary>
+    /// From this level on a write is sent once to each remote data center, where a replica relays it.
+    /// </summary>
     public const byte RelayedWrites = 3;
 
-    /// <summary>From this level on a map can say that a node is gone.</summary>
+    /// <summary>From this level on a map can mark a node as permanently lost.</summary>
     public const byte GoneNodes = 3;
 
     /// <summary>From this level on tombstones are collected.</summary>
     public const byte GarbageFloors = 3;
 
-    /// <summary>From this level on changes that depend on the old value are exact.</summary>
+    /// <summary>From this level on read-modify-write commands are atomic.</summary>
     public const byte ExactChanges = 4;
 
     /// <summary>From this level on keys hold collections.</summary>
     public const byte Collections = 5;
 
-    /// <summary>From this level on nodes tell each other of subscribers, and what is published.</summary>
+    /// <summary>From this level on nodes exchange pub/sub subscriptions and messages.</summary>
     public const byte Publications = 5;
 
-    /// <summary>From this level on a map can say that keyspaces have changed places.</summary>
+    /// <summary>From this level on a map can record the effect of SWAPDB.</summary>
     public const byte KeyspacePlaces = 5;
 
-    /// <summary>From this level on a number that is counted at a level of one data centre has a total for each coordinator.</summary>
+    /// <summary>
+    /// From this level on a counter that is incremented at a local consistency level has a total for each coordinator.
+    /// </summary>
     public const byte Totals = 5;
 
     /// <summary>From this level on a map can hold users.</summary>
     public const byte Users = 5;
 
-    /// <summary>From this level on a map can hold indexes, and nodes run jobs for each other.</summary>
+    /// <summary>From this level on a map can hold indexes, and nodes run scatter-gather queries.</summary>
     public const byte Indexes = 5;
 
-    /// <summary>From this level on a cache may agree a garbage floor without some nodes, and reads tell the floor of their coordinator.</summary>
+    /// <summary>
+    /// From this level on a cache can advance a GC watermark while some nodes are down, and reads carry their
+    /// coordinator's watermark.
+    /// </summary>
     public const byte FloorsOfMajorities = 5;
 
-    /// <summary>From this level on nodes tell each other their load, and a map can hold the state of the controller.</summary>
+    /// <summary>From this level on nodes report their load, and a map can hold the autoscaler's state.</summary>
     public const byte Scaling = 5;
 
-    /// <summary>From this level on requests on a hot key share their way, and nodes tell each other their hot keys.</summary>
+    /// <summary>From this level on requests for a hot key are coalesced, and nodes exchange their hot keys.</summary>
     public const byte HotKeys = 5;
 
-    /// <summary>Replicas keep rosters for watchers.</summary>
+    /// <summary>From this level on replicas keep prefix indexes for prefix watches.</summary>
     public const byte Rosters = 5;
 
-    /// <summary>From this level on a keyspace can be linearizable or keep siblings, and a new copy is told what the others have promised.</summary>
+    /// <summary>
+    /// From this level on a database can be linearizable or keep siblings, and a new replica learns the other replicas'
+    /// Paxos promises.
+    /// </summary>
     public const byte Policies = 5;
 
     /// <summary>From this level on a map can fence a database while its conflict policy is being changed.</summary>
     public const byte KeyspaceFences = 6;
 
-    /// <summary>From this level on garbage floors rise without gone nodes: every node keeps its fence across restarts.</summary>
+    /// <summary>
+    /// From this level on GC watermarks advance without gone nodes, because every node keeps rejecting writes below the
+    /// watermark after a restart.
+    /// </summary>
     public const byte FloorsWithoutGone = 6;
 
     /// <summary>From this level on nodes ping silent peers, and hedge the requests that wait for them.</summary>
@@ -122,7 +141,8 @@ public static class ClusterLevel
     public const byte CheckedScans = 7;
 
     /// <summary>
-    /// From this level on nodes send transactions to the home of their keys, and mirror each other's large rows.
+    /// From this level on nodes send transactions on busy keys to a single shard (the keys' home), and mirror each
+    /// other's large rows.
     /// </summary>
     public const byte Homes = 8;
 
@@ -153,7 +173,9 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded read-modify-write can commit in one round.</summary>
     public const byte ForwardedProposals = 9;
 
-    /// <summary>From this level on nodes exchange the causal time by which a restore cuts all logs.</summary>
+    /// <summary>
+    /// From this level on nodes exchange a causal time, which lets a restore stop all logs at a consistent point.
+    /// </summary>
     public const byte CausalCuts = 9;
 
     /// <summary>From this level on a replica can be in sync for the local consistency levels only.</summary>
@@ -192,10 +214,14 @@ public static class ClusterLevel
     /// <summary>From this level on scans and flushes can ask every shard which partitions are empty.</summary>
     public const byte PartitionSurveys = 9;
 
-    /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
+    /// <summary>
+    /// From this level on a transaction can reserve (hold) a key at its coordinator without fetching its value.
+    /// </summary>
     public const byte HoldsWithoutValues = 9;
 
-    /// <summary>From this level on a map can hold change feeds, and nodes replicate their outboxes.</summary>
+    /// <summary>
+    /// From this level on a map can hold change feeds, and nodes replicate the feeds' queued entries.
+    /// </summary>
     public const byte Feeds = 9;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;

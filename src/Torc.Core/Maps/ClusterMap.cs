@@ -4,16 +4,16 @@ using Torc.Core.Feeds;
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// Who owns what: an immutable value that is replaced, never mutated, and that every node of one epoch holds with the
-/// same bytes. Nodes, removed nodes, voters and keyspaces are in ascending order of id; each partition has distinct replicas
-/// in order of preference, and while a change is under way perhaps a set that it is to move to.
+/// The cluster's members, partition placement and shared settings. A map is immutable, and all nodes have identical
+/// bytes for an epoch. Nodes, removed nodes, voters and databases are sorted by ID. Each partition has distinct
+/// replicas in order of preference, and may have a target replica set during a topology change.
 /// </summary>
 public sealed class ClusterMap
 {
     public const int PartitionsMax = Slots.Count;
     public const int NodesMax = 1024;
     public const int RemovedMax = 16384;
-    public const ushort NodeIdMax = 0xFEFF; // above are numbers of links with nodes that are no members
+    public const ushort NodeIdMax = 0xFEFF; // higher numbers identify links to nodes that are not members
     public const int VotersMax = 5;
     public const int UsersBytesMax = 1 << 20;
 
@@ -26,7 +26,7 @@ public sealed class ClusterMap
     private readonly ushort[]?[]? _members;
     private readonly int _partitionShift;
     private readonly ulong[] _partitionEpochs;
-    private readonly ushort[] _places; // by node id: 1 + its place in Nodes, or 0
+    private readonly ushort[] _places; // by node ID: its index in Nodes plus 1, or 0
     private readonly ushort[] _dataCentres;
     private readonly uint _placesWithSiblings;
     private readonly uint _activeActivePlaces;
@@ -34,7 +34,7 @@ public sealed class ClusterMap
     private int[]? _replicaCounts; // in the order of Nodes, computed on first use
     private Tuple<ushort, ushort[]>? _lastPartitionsOf;
 
-    /// <summary>Takes the parts of a draft that was checked.</summary>
+    /// <summary>Takes ownership of the contents of a validated draft.</summary>
     internal ClusterMap(ClusterMapDraft draft)
     {
         Level = draft.Level;
@@ -84,7 +84,7 @@ public sealed class ClusterMap
         _partitionShift = System.Numerics.BitOperations.Log2((uint)SlotsPerPartition);
     }
 
-    /// <summary>What all members know; see <see cref="ClusterLevel"/>.</summary>
+    /// <summary>The feature version that all members support. See <see cref="ClusterLevel"/>.</summary>
     public byte Level { get; }
 
     public ulong ClusterId { get; }
@@ -96,28 +96,30 @@ public sealed class ClusterMap
     /// <summary>The members.</summary>
     public IReadOnlyList<NodeInfo> Nodes { get; }
 
-    /// <summary>Former members, fenced for ever.</summary>
+    /// <summary>The former members, which are permanently fenced.</summary>
     public IReadOnlyList<RemovedNode> Removed { get; }
 
     /// <summary>The members that decide the next map.</summary>
     public IReadOnlyList<ushort> Voters { get; }
 
-    /// <summary>By the names that clients use.</summary>
+    /// <summary>The settings of each database, identified by the number that clients select.</summary>
     public IReadOnlyList<KeyspaceSettings> Keyspaces { get; }
 
-    /// <summary>Where their keys are stored.</summary>
+    /// <summary>Maps each database to the storage number of its rows, which SWAPDB changes.</summary>
     public DatabaseMapping Places { get; }
 
-    /// <summary>A bit for each place at which a linearizable keyspace is stored.</summary>
+    /// <summary>A bit for the storage number of each linearizable database.</summary>
     public uint LinearizablePlaces { get; }
 
-    /// <summary>Who may do what, in an encoding that nothing here looks into. Empty while the cluster has no users of its own.</summary>
+    /// <summary>The ACL users, which are opaque to this layer. Empty until users are configured.</summary>
     public ReadOnlyMemory<byte> Users { get; }
 
-    /// <summary>The definitions of indexes and their aliases, in an encoding that nothing here looks into. Empty while there are none.</summary>
+    /// <summary>The index definitions and aliases, which are opaque to this layer. Empty if there are none.</summary>
     public ReadOnlyMemory<byte> Indexes { get; }
 
-    /// <summary>The policy and the state of the controller that scales the cluster, encoded likewise. Empty until an operator has told it anything.</summary>
+    /// <summary>
+    /// The autoscaler's policy and state, which are opaque to this layer. Empty until autoscaling is configured.
+    /// </summary>
     public ReadOnlyMemory<byte> Scaling { get; }
 
     public FailoverHistory Failovers { get; }
@@ -127,22 +129,26 @@ public sealed class ClusterMap
     /// <summary>The change in progress is a failover, so the map still lists the lost nodes, as gone.</summary>
     public bool IsFailingOver { get; }
 
-    /// <summary>Copies wanted of each key, in all or in each data centre.</summary>
+    /// <summary>The configured replication factor, either cluster-wide or per data center.</summary>
     public ReplicationFactor Copies { get; }
 
-    /// <summary>Copies wanted of each key, in all data centres together.</summary>
+    /// <summary>The configured number of replicas of each key, summed over all data centers.</summary>
     public int ReplicationFactor => Copies.Total;
 
-    /// <summary>Copies that the partition with most of them has: fewer than wanted while there are fewer nodes; not the same for all during a change.</summary>
+    /// <summary>
+    /// The largest actual replica count of any partition. It is below the replication factor if there are too few
+    /// nodes, and partitions can differ during a topology change.
+    /// </summary>
     public int ReplicasPerPartition { get; }
 
     /// <summary>
-    /// The factor for limits that count partitions per tick or per step. They suit nodes with up to 256 replicas. With
-    /// more replicas each one is smaller, so the same data would otherwise take longer to sweep, repair or move.
+    /// The multiplier for limits that count partitions per tick or per step. Those limits are tuned for nodes with up
+    /// to 256 replicas. With more replicas each one is smaller, so the same data would otherwise take longer to sweep,
+    /// repair or move.
     /// </summary>
     public int PartitionScale => ((PartitionCount * ReplicasPerPartition) - 1) / (Nodes.Count * 256) + 1;
 
-    /// <summary>A power of two, as the number of partitions is.</summary>
+    /// <summary>Always a power of two, like the number of partitions.</summary>
     public int SlotsPerPartition { get; }
 
     public int PartitionOf(int slot) => slot >> _partitionShift;
@@ -162,7 +168,9 @@ public sealed class ClusterMap
     /// <summary>Whether a move of the partition has begun and not ended.</summary>
     public bool IsPending(int partition) => _members?[partition] is not null;
 
-    /// <summary>All that requests go to: the replicas, and behind them, while a move is pending, those of the new set that are none yet.</summary>
+    /// <summary>
+    /// All nodes that receive the partition's requests: its replicas, followed by the new replicas of a pending move.
+    /// </summary>
     public ReadOnlySpan<ushort> MembersOf(int partition) => _members?[partition] is { } members ? members : ReplicasOf(partition);
 
     public bool IsMember(int partition, ushort node) => MembersOf(partition).Contains(node);
@@ -181,16 +189,21 @@ public sealed class ClusterMap
         return (_lastPartitionsOf = new(node, [.. partitions])).Item2;
     }
 
-    /// <summary>Whether a node is only becoming a replica of a partition: its copy may lack anything that was written before the move began.</summary>
+    /// <summary>
+    /// Whether a node is a new replica in a pending move, and so may lack writes from before the move.
+    /// </summary>
     public bool IsNewcomer(int partition, ushort node) => IsPending(partition) && !IsReplica(partition, node) && PendingOf(partition).Contains(node);
 
     /// <summary>The move that a change plans for a partition or has begun, or null.</summary>
     public ReplicaMove? MoveOf(int partition) => _moves?[partition];
 
-    /// <summary>A change is under way: it has moves left, or nodes that are joining or leaving.</summary>
+    /// <summary>Whether a topology change is in progress: moves remain, or nodes are joining or leaving.</summary>
     public bool IsChanging { get; }
 
-    /// <summary>Whether hints count in the keyspace that is stored at a place. One that is not listed is strict.</summary>
+    /// <summary>
+    /// Whether the database with a storage number uses sloppy quorums, in which hints count. Returns false for an
+    /// unknown database.
+    /// </summary>
     public bool IsSloppy(byte place)
     {
         byte keyspace = Places.NameOf(place);
@@ -202,7 +215,7 @@ public sealed class ClusterMap
         return false;
     }
 
-    /// <summary>Of the keyspace that is stored at a place.</summary>
+    /// <summary>Returns the conflict policy of the database with a storage number.</summary>
     public KeyspacePolicy PolicyAt(byte place) =>
         (LinearizablePlaces | _placesWithSiblings | _activeActivePlaces) == 0
             || place >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
@@ -215,12 +228,12 @@ public sealed class ClusterMap
 
     public bool HasFences => _fencedPlaces != 0;
 
-    /// <summary>Whether the policy of the database that is stored at a place is being changed.</summary>
+    /// <summary>Whether the conflict policy of the database with a storage number is being changed.</summary>
     public bool IsFenced(byte place) => place < KeyspaceSettings.UserKeyspacesMax && (_fencedPlaces >> place & 1) != 0;
 
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 
-    /// <summary>Partitions of which the node is a replica.</summary>
+    /// <summary>Counts the partitions that have a replica on the node.</summary>
     public int CountReplicasOn(ushort node) =>
         PlaceOf(node) is >= 0 and int place ? (_replicaCounts ??= CountReplicas())[place] : 0;
 
@@ -235,20 +248,22 @@ public sealed class ClusterMap
         return counts;
     }
 
-    /// <summary>The epoch at which this partition last changed: what requests for it carry.</summary>
+    /// <summary>The epoch at which the partition last changed. Requests for the partition carry this epoch.</summary>
     public ulong EpochOf(int partition) => _partitionEpochs[partition];
 
-    /// <summary>The place of a member in <see cref="Nodes"/>, or -1. Ids have gaps: those of removed nodes are never given again.</summary>
+    /// <summary>
+    /// Returns a member's index in <see cref="Nodes"/>, or -1. IDs have gaps, because they are never reused.
+    /// </summary>
     public int PlaceOf(ushort id) => id < _places.Length ? _places[id] - 1 : -1;
 
     public NodeInfo? NodeOf(ushort id) => PlaceOf(id) is >= 0 and int place ? Nodes[place] : null;
 
     public int DataCentreCount { get; }
 
-    /// <summary>A number for the node's data centre: the same for nodes of the same one, in this map.</summary>
+    /// <summary>Returns the index of the node's data center, which is valid only within this map.</summary>
     public int DataCentreOf(ushort node) => _dataCentres[node];
 
-    /// <summary>The node was a member once and may never take part again.</summary>
+    /// <summary>Whether the node is a former member, which may never return.</summary>
     public bool IsRemoved(ushort id) => Removed.Any(node => node.Id == id);
 
     /// <summary>Whether the failover in progress removes the node.</summary>
@@ -261,10 +276,12 @@ public sealed class ClusterMap
     public bool IsFenced(ushort id) =>
         PlaceOf(id) >= 0 ? IsLost(id) : id <= NodeIdMax && (IsFailingOver || IsRemoved(id));
 
-    /// <summary>Whether the map lists the node with this data directory, and has not declared it lost.</summary>
+    /// <summary>
+    /// Whether the map lists the node with this birth (data directory ID), and has not declared it lost.
+    /// </summary>
     public bool HasMember(ushort id, ulong birth) => NodeOf(id)?.Birth == birth && !IsLost(id);
 
-    /// <summary>An id that no node ever had, or -1 when all were given.</summary>
+    /// <summary>Returns an ID that was never used, or -1 if the IDs are exhausted.</summary>
     public int NextNodeId()
     {
         int highest = Math.Max(Nodes[^1].Id, Removed.Count == 0 ? -1 : Removed[^1].Id);
@@ -298,7 +315,7 @@ public sealed class ClusterMap
         return members;
     }
 
-    /// <summary>False for anything that is not the encoding of a valid map.</summary>
+    /// <summary>Returns false if the bytes are not a valid encoded map.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ClusterMap? map) =>
         ClusterMapCodec.TryRead(bytes, out map);
 }

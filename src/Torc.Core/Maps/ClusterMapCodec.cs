@@ -7,23 +7,20 @@ using Torc.Core.Replication;
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// The bytes of a cluster map (docs/internals/formats/cluster-map.md), the same on every node. Little-endian; a text is a
-/// 32-bit length and UTF-8.
+/// The canonical encoding of a cluster map (docs/internals/formats/cluster-map.md). The numbers below are sizes in
+/// bytes. Integers are little-endian, and a string is a 32-bit length followed by UTF-8.
 /// <code>
-/// +-----------+---------------+----------+-----------------+-----------------------+---------------+
-/// | level 1   | cluster id  8 | epoch  8 | partitions    4 | replication factor  1 | nodes       2 |
-/// +-----------+---------------+----------+-----------------+-----------------------+---------------+
-///                                                                                  | data centres 1 |  name, copies 1     from level 3 on
-///  node:       id 2, birth 8, peer address, host, RESP port 2, HTTP port 2, data centre, rack, weight 4, then state 1
-/// +-----------------+                 +----------+        +-------------+
-/// | removed nodes 2 |  id 2, birth 8  | voters 1 |  id 2  | keyspaces 1 |  id 1, read level 1, write level 1, sloppy (0 or 1) + 2 x policy 1
-/// +-----------------+                 +----------+        +-------------+
-///  a fenced keyspace adds 128 to its last byte, and the epoch of its fence 8 follows     from level 6 on
-///  a keyspace adds 32 x its pipeline order to its last byte     from level 8 on
-///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
-///  set:        count 1, node ids of 2
-///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
-///  then, users, indexes, scaling, failovers and feeds, up to the last that is not empty: length 4, bytes
+///  header:         cluster level 1, cluster ID 8, epoch 8, partition count 4, replication factor 1
+///  data centers:   count 1, then for each: name, replica count 1                              from level 3 on
+///  nodes:          count 2, then for each: ID 2, birth (data directory ID) 8, peer address, host, RESP port 2,
+///                  HTTP port 2, data center, rack, weight 4, state 1
+///  removed nodes:  count 2, then for each: ID 2, birth 8
+///  voters:         a node set, which is count 1, then for each node: ID 2
+///  databases:      count 1, then for each: ID 1, read level 1, write level 1, flags 1, fence epoch 8 if fenced
+///                  flags = sloppy + 2 * policy + 32 * pipeline order (level 8) + 128 if fenced (level 6)
+///  partitions:     for each: epoch of its last change 8, node set, move stage 1, target node set unless stage is 0
+///  storage:        for each database: storage number 1. Present after SWAPDB or if more follows (level 5).
+///  sections:       users, indexes, scaling, failovers and feeds, up to the last nonempty one: length 4, bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -195,7 +192,7 @@ internal static class ClusterMapCodec
         }
     }
 
-    /// <summary>Null for what no map says: one value has one encoding.</summary>
+    /// <summary>Reads the replication factor. Returns null if it is invalid or not in canonical form.</summary>
     private static ReplicationFactor? ReadCopies(ref ByteReader from, byte level)
     {
         int total = from.ReadByte(), dataCentres = level >= ClusterLevel.CopiesByDataCentre ? from.ReadByte() : 0;

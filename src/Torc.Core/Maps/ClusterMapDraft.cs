@@ -3,7 +3,7 @@ using Torc.Core.Feeds;
 
 namespace Torc.Core.Maps;
 
-/// <summary>The parts of a cluster map that is being made: changed freely, then checked as a whole and frozen.</summary>
+/// <summary>A mutable builder for a <see cref="ClusterMap"/>, which is validated when the map is created.</summary>
 internal sealed class ClusterMapDraft
 {
     public required byte Level { get; set; }
@@ -34,15 +34,15 @@ internal sealed class ClusterMapDraft
 
     public FeedTable Feeds { get; set; } = FeedTable.None;
 
-    /// <summary>Per partition its node ids.</summary>
+    /// <summary>The node IDs of each partition's replicas.</summary>
     public required ushort[][] Replicas { get; init; }
 
-    /// <summary>Per partition null, or the move that it is in.</summary>
+    /// <summary>The planned or pending move of each partition, or null.</summary>
     public required ReplicaMove?[] Moves { get; init; }
 
     public required ulong[] PartitionEpochs { get; init; }
 
-    /// <summary>The map that comes after another one: all its parts, the next epoch.</summary>
+    /// <summary>Returns a copy of a map with the next epoch.</summary>
     public static ClusterMapDraft After(ClusterMap map)
     {
         var draft = new ClusterMapDraft
@@ -74,14 +74,14 @@ internal sealed class ClusterMapDraft
         return draft;
     }
 
-    /// <summary>A fault is a bug of the caller.</summary>
+    /// <summary>Creates the map. Throws if the draft is invalid, which is a bug in the caller.</summary>
     public ClusterMap ToMap()
     {
         string? fault = ClusterMapRules.FindFault(this);
         return fault is null ? new ClusterMap(this) : throw new InvariantException($"Invalid cluster map: {fault}");
     }
 
-    /// <summary>For parts that may be hostile.</summary>
+    /// <summary>Creates a map from untrusted input. Returns false if the draft is invalid.</summary>
     public bool TryToMap([NotNullWhen(true)] out ClusterMap? map)
     {
         map = ClusterMapRules.FindFault(this) is null ? new ClusterMap(this) : null;

@@ -3,12 +3,12 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
 
-/// <summary>What makes a cluster map valid: checked for every map made or decoded.</summary>
+/// <summary>Validates every cluster map that is created or decoded.</summary>
 internal static class ClusterMapRules
 {
     public const int TextBytesMax = 255;
 
-    /// <summary>Null, or what is wrong.</summary>
+    /// <summary>Returns a description of the first invalid part, or null if the map is valid.</summary>
     public static string? FindFault(ClusterMapDraft map)
     {
         if (!ClusterLevel.IsKnown(map.Level))
@@ -134,7 +134,10 @@ internal static class ClusterMapRules
         return replicas.Length is > 0 and <= ReplicaSet.ReplicasMax;
     }
 
-    /// <summary>Both sets together are counted in one <see cref="ReplicaSet"/> while the move is on.</summary>
+    /// <summary>
+    /// Validates a move. The union of the old and new replicas must fit in one <see cref="ReplicaSet"/>, which tracks
+    /// their replies during the move.
+    /// </summary>
     private static bool IsMove(ReplicaMove move, ushort[] from, HashSet<ushort> known)
     {
         if (!Enum.IsDefined(move.Stage) || !IsReplicaSet(move.Replicas, known) || move.Replicas.SequenceEqual(from))

@@ -3,16 +3,17 @@ using System.Diagnostics.CodeAnalysis;
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// Under which number the keys of each keyspace are stored. SWAPDB exchanges two of these places and moves no key. Rows, logs and messages between nodes have the number of the place;
-/// clients, settings and notifications have the name.
+/// Maps the database numbers that clients select to the storage numbers under which the keys are stored. SWAPDB
+/// exchanges two storage numbers, so it moves no keys. Rows, logs and peer messages use storage numbers, while clients,
+/// settings and notifications use database numbers.
 /// </summary>
 public sealed class DatabaseMapping
 {
-    /// <summary>Each keyspace is stored under its own number.</summary>
+    /// <summary>The mapping in which each database is stored under its own number.</summary>
     public static readonly DatabaseMapping Own = new([.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => (byte)id)]);
 
-    private readonly byte[] _places; // by name
-    private readonly byte[] _names; // by place
+    private readonly byte[] _places; // indexed by database number
+    private readonly byte[] _names; // indexed by storage number
 
     private DatabaseMapping(byte[] places)
     {
@@ -24,13 +25,15 @@ public sealed class DatabaseMapping
 
     public bool AreOwn => AreSame(Own);
 
-    /// <summary>The place of each keyspace, in order of names.</summary>
+    /// <summary>The storage number of each database.</summary>
     public ReadOnlySpan<byte> All => _places;
 
-    /// <summary>Where the keys of a keyspace are. Those that clients cannot name stay where they are.</summary>
+    /// <summary>
+    /// Returns a database's storage number. Internal keyspaces, which clients cannot select, map to themselves.
+    /// </summary>
     public byte PlaceOf(byte keyspace) => keyspace < _places.Length ? _places[keyspace] : keyspace;
 
-    /// <summary>What clients call the keyspace that is stored there.</summary>
+    /// <summary>Returns the client-visible database number for a storage number.</summary>
     public byte NameOf(byte place) => place < _names.Length ? _names[place] : place;
 
     public bool AreSame(DatabaseMapping other) => ReferenceEquals(this, other) || _places.AsSpan().SequenceEqual(other._places);
@@ -42,7 +45,7 @@ public sealed class DatabaseMapping
         return new DatabaseMapping(places);
     }
 
-    /// <summary>False unless each place is there once.</summary>
+    /// <summary>Returns false unless the bytes are a permutation of the storage numbers.</summary>
     public static bool TryOf(ReadOnlySpan<byte> places, [NotNullWhen(true)] out DatabaseMapping? all)
     {
         uint seen = 0;

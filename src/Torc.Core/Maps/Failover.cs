@@ -1,16 +1,18 @@
 namespace Torc.Core.Maps;
 
-/// <summary>A node that a failover has fenced.</summary>
+/// <summary>A node that a failover has fenced. Its birth is the random ID of its data directory.</summary>
 public sealed record LostNode(ushort Id, ulong Birth, string PeerAddress);
 
 /// <summary>The record of one declaration that a data center is lost.</summary>
 /// <param name="Id">A hash of the lost nodes, the survivors and the map that it was planned on. Never 0.</param>
 /// <param name="DataCentre">The data center that was declared lost.</param>
-/// <param name="Replicas">The replicas of each key that a failback adds again.</param>
-/// <param name="Nodes">Empty once the data center is no longer expected back.</param>
+/// <param name="Replicas">The number of replicas per key that a failback restores.</param>
+/// <param name="Nodes">The fenced nodes. Empty once the data center is no longer expected back.</param>
 public sealed record Failover(ulong Id, string DataCentre, int Replicas, IReadOnlyList<LostNode> Nodes)
 {
-    /// <summary>The replicas of each key before any data center that awaits its failback was lost.</summary>
+    /// <summary>
+    /// The total replication factor before the earliest failover that was still awaiting its failback.
+    /// </summary>
     public int FormerTotal { get; init; }
 
     public bool AwaitsFailback => Nodes.Count > 0;

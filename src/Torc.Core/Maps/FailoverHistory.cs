@@ -9,7 +9,7 @@ namespace Torc.Core.Maps;
 /// sides. Their histories can, which is why a record is never dropped.
 /// <code>
 ///  failover:  id 8, data center, replicas 1, former total 1, lost nodes 2
-///  lost node: id 2, birth 8, peer address
+///  lost node: id 2, birth (data directory ID) 8, peer address
 /// </code>
 /// </remarks>
 public sealed class FailoverHistory
@@ -30,7 +30,7 @@ public sealed class FailoverHistory
     /// <summary>Identifies the whole history. It is 0 if there was no failover.</summary>
     public ulong Id => _all.Length == 0 ? 0 : _all[^1].Id;
 
-    /// <summary>At most one for each data center.</summary>
+    /// <summary>The failovers whose data center is still expected back, at most one for each data center.</summary>
     public IEnumerable<Failover> AwaitingFailback => _all.Where(static failover => failover.AwaitsFailback);
 
     public IEnumerable<LostNode> LostNodes => _all.SelectMany(static failover => failover.Nodes);
@@ -40,7 +40,7 @@ public sealed class FailoverHistory
 
     public bool HasLost(ulong birth) => _lostBirths.Contains(birth);
 
-    /// <summary>Null unless the data center awaits its failback.</summary>
+    /// <summary>Returns the data center's failover if it is awaiting a failback, and otherwise null.</summary>
     public Failover? Find(string dataCentre) =>
         AwaitingFailback.FirstOrDefault(failover => failover.DataCentre == dataCentre);
 
@@ -75,7 +75,7 @@ public sealed class FailoverHistory
         return to.Written.ToArray();
     }
 
-    /// <summary>Fails for an empty history too, because a map leaves that out.</summary>
+    /// <summary>Returns false for malformed bytes, and for an empty history, which a map must omit.</summary>
     internal static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out FailoverHistory? history)
     {
         history = null;

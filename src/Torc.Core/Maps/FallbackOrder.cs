@@ -3,12 +3,13 @@ using System.Buffers.Binary;
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// The order in which other nodes stand in for replicas that are down: by a hash of partition and node (rendezvous hashing). So all coordinators walk the same order, a
-/// node's partitions fall back to many nodes, and the loss of a fallback moves only what it stood in for.
+/// Orders the fallback nodes, which store hints for replicas that are down, by a hash of the partition and the node
+/// (rendezvous hashing). All coordinators therefore use the same order, a node's partitions fall back to many different
+/// nodes, and the loss of a fallback affects only the partitions that it served.
 /// </summary>
 public static class FallbackOrder
 {
-    /// <summary>Lower comes first.</summary>
+    /// <summary>Returns a node's rank as a fallback for a partition. Lower ranks are preferred.</summary>
     public static ulong Rank(int partition, ushort node)
     {
         Span<byte> bytes = stackalloc byte[6];

@@ -3,24 +3,28 @@ using Torc.Core.Replication;
 namespace Torc.Core.Maps;
 
 /// <summary>
-/// What a level asks for while a partition is moving: that the present set meets it and the new set too. Replicas count by their index in
-/// <see cref="ClusterMap.MembersOf"/>: the present set in its order, then the newcomers.
+/// The quorum rules for a moving partition, where both the current and the new replica set must meet the consistency
+/// level. Replicas are identified by their index in <see cref="ClusterMap.MembersOf"/>, which lists the current set and
+/// then the new replicas.
 /// </summary>
 /// <remarks>
-/// The map keeps both sets together short (<see cref="ReplicaSet.ReplicasMax"/>), and the quorum machines take rules of several sets anyway. So without a move a
-/// request pays only for the look whether there is one.
+/// The union of both sets is limited to <see cref="ReplicaSet.ReplicasMax"/> nodes, and quorum rules support several
+/// sets anyway. Without a move, a request therefore pays only for one check.
 /// <para>
-/// A newcomer counts towards the new set as soon as it holds the row, though its copy is not complete. What it may not know, the present set tells, of which only whole
-/// copies count. The new set's part has another purpose: a majority of the new set holds what was written or read. So whoever later counts by the new set alone meets
-/// it. A move costs no availability.
+/// A new replica counts toward the new set as soon as it holds the row, even while it is catching up, so a move does
+/// not reduce availability. Any write that it has missed is supplied by the current set, in which only in-sync replicas
+/// count. The new set's quorum only ensures that a majority of that set holds the row that was written or read, so that
+/// requests after the move find it.
 /// </para>
 /// </remarks>
 public static class JointRules
 {
-    /// <summary>Whether what a member of the partition holds counts: a newcomer's copy always does, towards the new set.</summary>
+    /// <summary>
+    /// Whether a replica's reply counts toward a quorum. It must be in sync, or be a new replica in a pending move.
+    /// </summary>
     public static bool Counts(ClusterMap map, int partition, ushort node, bool isComplete) => isComplete || map.IsNewcomer(partition, node);
 
-    /// <summary>What the level asks for, of one set when no move is pending.</summary>
+    /// <summary>Returns the quorum rule for a consistency level, which covers both sets if a move is pending.</summary>
     public static QuorumRule Of(ClusterMap map, ConsistencyLevel level, int partition, ushort coordinator)
     {
         ReadOnlySpan<ushort> pending = map.PendingOf(partition);

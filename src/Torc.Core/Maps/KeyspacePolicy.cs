@@ -1,22 +1,25 @@
 namespace Torc.Core.Maps;
 
-/// <summary>What becomes of writes of one key that meet. Persisted and sent: the numbers are frozen.</summary>
+/// <summary>
+/// A database's conflict policy, which decides the outcome of concurrent writes to a key. The numbers are persisted and
+/// sent to peers, so they must not change.
+/// </summary>
 public enum KeyspacePolicy : byte
 {
     /// <summary>The last writer wins.</summary>
     Lww = 0,
 
-    /// <summary>They do not meet: all operations on a key have one order, which is that of real time.</summary>
+    /// <summary>All operations on a key take effect in a single order that is consistent with real time.</summary>
     Linearizable = 1,
 
-    /// <summary>All are kept, until a writer that has seen them replaces them.</summary>
+    /// <summary>Concurrent values are all kept, until a writer that has seen them replaces them.</summary>
     Siblings = 2,
 
     /// <summary>Each data center orders its own writes. Between data centers, the later write wins.</summary>
     ActiveActive = 3,
 }
 
-/// <summary>Policies as users write them.</summary>
+/// <summary>The names of the conflict policies in commands and settings.</summary>
 public static class KeyspacePolicies
 {
     private static readonly string[] Names = ["lww", "linearizable", "siblings", "active-active"];
@@ -33,7 +36,7 @@ public static class KeyspacePolicies
         _ => ClusterLevel.Policies,
     };
 
-    /// <summary>Any letter case.</summary>
+    /// <summary>Parses a policy name, ignoring case.</summary>
     public static bool TryParse(string name, out KeyspacePolicy policy)
     {
         int index = Array.FindIndex(Names, known => known.Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -2,48 +2,56 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
 
-/// <summary>The default consistency levels of a keyspace, of which a connection may ask for others, and how it treats replicas that are down.</summary>
-/// <param name="Id">0 to 15.</param>
-/// <param name="Read">Default level of reads.</param>
-/// <param name="Write">Default level of writes.</param>
-/// <param name="Sloppy">A hint that a fallback keeps for a replica that is down counts towards the level of a plain write.</param>
-/// <param name="Policy">What becomes of writes that meet.</param>
+/// <summary>The settings of a database. A connection may override the default consistency levels.</summary>
+/// <param name="Id">The database number, from 0 to 15.</param>
+/// <param name="Read">The default consistency level of reads.</param>
+/// <param name="Write">The default consistency level of writes.</param>
+/// <param name="Sloppy">
+/// Whether a hint for a replica that is down counts toward the consistency level of a plain write (sloppy quorum).
+/// </param>
+/// <param name="Policy">The conflict policy for concurrent writes.</param>
 public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, ConsistencyLevel Write, bool Sloppy = true, KeyspacePolicy Policy = KeyspacePolicy.Lww)
 {
-    /// <summary>Users' keyspaces are 0 to 15.</summary>
+    /// <summary>
+    /// A keyspace is a storage namespace. Keyspaces 0 to 15 are the databases, and the rest are internal.
+    /// </summary>
     public const int UserKeyspacesMax = 16;
 
     /// <summary>
-    /// Holds the outboxes of change feeds. Its rows are replicated, repaired and committed like those of a database,
-    /// but clients cannot select it, and it has no settings, flushes, eviction or notifications.
+    /// Holds the outboxes, which queue each key's changes for a change feed. Its rows are replicated, repaired and
+    /// committed like those of a database, but clients cannot select it, and it has no settings, flushes, eviction or
+    /// notifications.
     /// </summary>
     public const byte OutboxId = UserKeyspacesMax;
 
     /// <summary>The keyspaces below this number hold ordinary rows: the databases, and the outboxes.</summary>
     public const int DataKeyspacesMax = OutboxId + 1;
 
-    /// <summary>Records of this node only: the parts of values that no single record holds.</summary>
+    /// <summary>Holds the chunks of values that are too large for one log record. It is local to this node.</summary>
     public const byte PartsId = 252;
 
-    /// <summary>Holds the nodes of paged values, in the partition of their key.</summary>
+    /// <summary>Holds the tree nodes of paged values, in the partition of their key.</summary>
     public const byte NodesId = 251;
 
-    /// <summary>Rows of this node only: writes that it keeps for replicas that are down.</summary>
+    /// <summary>Holds the hints that this node keeps for replicas that are down. It is local to this node.</summary>
     public const byte HintsId = 253;
 
-    /// <summary>Replicated rows of the cluster itself: per partition the floor of a FLUSHDB for each keyspace.</summary>
+    /// <summary>Holds replicated system rows, such as each partition's FLUSHDB watermark for each database.</summary>
     public const byte SystemId = 254;
 
-    /// <summary>Rows of this node only, never replicated: which partitions are incomplete.</summary>
+    /// <summary>Holds unreplicated node state, such as which partitions are catching up.</summary>
     public const byte LocalId = 255;
 
     /// <summary>The epoch of the map that fenced the database for a change of its policy; 0 if none has.</summary>
     public ulong FenceEpoch { get; init; }
 
-    /// <summary>The default for connections. Any other order than bulk needs cluster level 8.</summary>
+    /// <summary>The default for connections. Orders other than Bulk need cluster level 8.</summary>
     public PipelineOrder PipelineOrder { get; init; }
 
-    /// <summary>Changes the policy. Active-active comes with local default levels, which end with it.</summary>
+    /// <summary>
+    /// Changes the policy. Switching to active-active sets the default levels to LOCAL_QUORUM, and switching away
+    /// resets them to QUORUM.
+    /// </summary>
     public KeyspaceSettings WithPolicy(KeyspacePolicy policy)
     {
         bool isLocal = policy == KeyspacePolicy.ActiveActive;
@@ -53,7 +61,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
         return this with { Policy = policy, Read = level, Write = level };
     }
 
-    /// <summary>The defaults for connections, as TORC.CLUSTER KEYSPACE takes them. It omits the order bulk.</summary>
+    /// <summary>
+    /// The defaults for connections, in the syntax of TORC.CLUSTER KEYSPACE. The default pipeline order is omitted.
+    /// </summary>
     public string DescribeDefaults() => $"READ {Levels.NameOf(Read)} WRITE {Levels.NameOf(Write)}"
         + (PipelineOrder == PipelineOrder.Bulk ? "" : $" PIPELINE-ORDER {PipelineOrders.NameOf(PipelineOrder)}");
 }

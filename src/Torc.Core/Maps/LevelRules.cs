@@ -2,12 +2,18 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
 
-/// <summary>What each consistency level asks of the replicas of a partition that does not move, by index in its preference list.</summary>
+/// <summary>
+/// Translates a consistency level into a quorum rule for a partition that is not moving. Replicas are identified by
+/// their index in the preference list.
+/// </summary>
 public static class LevelRules
 {
-    /// <param name="map">The map that the operation runs by.</param>
-    /// <param name="level">Local levels count the replicas in <paramref name="coordinator"/>'s data centre; without one there they are never met.</param>
-    /// <param name="partition">Whose replicas.</param>
+    /// <param name="map">The cluster map that the operation uses.</param>
+    /// <param name="level">
+    /// The consistency level. A local level counts the replicas in <paramref name="coordinator"/>'s data center, and
+    /// cannot be met if there are none.
+    /// </param>
+    /// <param name="partition">The partition of the key.</param>
     /// <param name="coordinator">The node that runs the operation.</param>
     public static QuorumRule Of(ClusterMap map, ConsistencyLevel level, int partition, ushort coordinator)
     {
@@ -17,12 +23,12 @@ public static class LevelRules
         return rule;
     }
 
-    /// <summary>Adds what the level asks of some of the nodes that a rule counts.</summary>
-    /// <param name="rule">Grows.</param>
-    /// <param name="map">The map that the operation runs by.</param>
-    /// <param name="level">As above.</param>
-    /// <param name="members">The list by whose index replicas count.</param>
-    /// <param name="set">Those of the list that have to meet the level among themselves.</param>
+    /// <summary>Adds the requirement that a set of replicas meets a consistency level.</summary>
+    /// <param name="rule">The rule to extend.</param>
+    /// <param name="map">The cluster map that the operation uses.</param>
+    /// <param name="level">The consistency level.</param>
+    /// <param name="members">The node ID for each replica index.</param>
+    /// <param name="set">The replicas that must meet the level.</param>
     /// <param name="coordinator">The node that runs the operation.</param>
     internal static void Require(
         ref QuorumRule rule, ClusterMap map, ConsistencyLevel level, ReadOnlySpan<ushort> members, ReplicaSet set, ushort coordinator)
@@ -47,11 +53,11 @@ public static class LevelRules
         }
     }
 
-    /// <summary>Those of the set that are in a data centre.</summary>
-    /// <param name="map">That knows where nodes are.</param>
-    /// <param name="members">The list by whose index replicas count.</param>
-    /// <param name="set">Of which some are returned.</param>
-    /// <param name="dataCentre">As <see cref="ClusterMap.DataCentreOf"/> numbers them.</param>
+    /// <summary>Returns the replicas of a set that are in a data center.</summary>
+    /// <param name="map">The cluster map.</param>
+    /// <param name="members">The node ID for each replica index.</param>
+    /// <param name="set">The replicas to filter.</param>
+    /// <param name="dataCentre">An index from <see cref="ClusterMap.DataCentreOf"/>.</param>
     public static ReplicaSet In(ClusterMap map, ReadOnlySpan<ushort> members, ReplicaSet set, int dataCentre)
     {
         ReplicaSet found = ReplicaSet.Empty;

@@ -1,17 +1,23 @@
 
 namespace Torc.Core.Maps;
 
-/// <summary>What the cluster intends with a node. Persisted and sent: the numbers are frozen. Whether a node is up is no part of it.</summary>
+/// <summary>
+/// A node's membership state, which is independent of whether the node is up. The numbers are persisted and sent to
+/// peers, so they must not change.
+/// </summary>
 public enum NodeState : byte
 {
     Normal = 0,
 
-    /// <summary>A change that brings the node in is under way: it takes the replicas planned for it, and does not vote before it has them.</summary>
+    /// <summary>The node is receiving its replicas, and does not vote until it has them.</summary>
     Joining = 1,
 
-    /// <summary>A change that takes the node out is under way: it keeps its replicas until each has moved, and is planned none.</summary>
+    /// <summary>The node is being removed. It keeps each replica until that has moved, and gets no new ones.</summary>
     Leaving = 2,
 
-    /// <summary>The same for a node that is gone for ever, on the operator's word: nobody waits for it. From <see cref="ClusterLevel.GoneNodes"/> on.</summary>
+    /// <summary>
+    /// Like <see cref="Leaving"/>, but the operator has declared the node permanently lost, so the cluster does not
+    /// wait for it. Requires <see cref="ClusterLevel.GoneNodes"/>.
+    /// </summary>
     Gone = 3,
 }

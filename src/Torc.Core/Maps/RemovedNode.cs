@@ -1,5 +1,8 @@
 
 namespace Torc.Core.Maps;
 
-/// <summary>A node that was a member once. It stays listed for ever, so that it stays fenced and its id is never given again.</summary>
+/// <summary>
+/// A former member, with the random ID of its data directory (its birth). It stays in the cluster map permanently, so
+/// that it remains fenced and its ID is never reused.
+/// </summary>
 public readonly record struct RemovedNode(ushort Id, ulong Birth);

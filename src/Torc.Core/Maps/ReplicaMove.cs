@@ -1,20 +1,24 @@
 
 namespace Torc.Core.Maps;
 
-/// <summary>How far the move of one partition is. Persisted and sent: the numbers are frozen.</summary>
+/// <summary>
+/// The progress of a partition's move. The numbers are persisted and sent to peers, so they must not change.
+/// </summary>
 public enum MoveStage : byte
 {
-    /// <summary>Part of a change under way, not begun: requests know nothing of it.</summary>
+    /// <summary>The move has not begun, and does not affect requests.</summary>
     Planned = 1,
 
-    /// <summary>Begun: every request for the partition meets the quorum of the present set and of the new one.</summary>
+    /// <summary>
+    /// The move has begun, so every request needs a quorum of both the current and the new replica set.
+    /// </summary>
     Pending = 2,
 }
 
-/// <summary>The new set of replicas that a partition is to have, in order of preference.</summary>
+/// <summary>The target replica set of a partition, in order of preference.</summary>
 /// <remarks>
-/// The map names the goal of each move and not only the change asked for: so whoever goes on after the node that began it
-/// died, perhaps with another version of the planner, goes on with the same plan.
+/// The map stores the target of each move instead of only the operator's request. If the planning node dies, its
+/// successor therefore continues with the same plan, even if it runs a different version of the planner.
 /// </remarks>
 public sealed class ReplicaMove(MoveStage stage, ushort[] replicas)
 {

@@ -4,16 +4,16 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
 
-/// <summary>So many copies of each key in one data centre.</summary>
+/// <summary>The number of replicas of each key in one data center.</summary>
 public sealed record DataCentreReplicas(string DataCentre, int Copies);
 
 /// <summary>
-/// The replication factor: one number, spread over the data centres as evenly as it can be, or a number for each data centre that is to keep
-/// copies; one that is not named keeps none. Written <c>3</c> or <c>dc1:3,dc2:2</c>.
+/// The replication factor. It is either a single number such as <c>3</c>, which is spread evenly over the data centers,
+/// or a number for each data center such as <c>dc1:3,dc2:2</c>, where unlisted data centers store no replicas.
 /// </summary>
 public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
 {
-    /// <summary>As a rule of a setting, in words.</summary>
+    /// <summary>Describes the valid values, for help text and error messages.</summary>
     public const string Range = "1 to 16, or a count per data center such as dc1:3,dc2:2, at most 16 in total";
 
     private ReplicationFactor(int total, DataCentreReplicas[] byDataCentre)
@@ -22,25 +22,28 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
         ByDataCentre = byDataCentre;
     }
 
-    /// <summary>Copies of each key, in all data centres together.</summary>
+    /// <summary>The number of replicas of each key, summed over all data centers.</summary>
     public int Total { get; }
 
-    /// <summary>In ascending ordinal order of the names; empty for one number.</summary>
+    /// <summary>The count for each data center, in ordinal name order. Empty for a cluster-wide factor.</summary>
     public IReadOnlyList<DataCentreReplicas> ByDataCentre { get; }
 
     public bool IsByDataCentre => ByDataCentre.Count > 0;
 
-    /// <summary>One number, 1 to <see cref="ReplicaSet.ReplicasMax"/>.</summary>
+    /// <summary>Creates a cluster-wide factor, from 1 to <see cref="ReplicaSet.ReplicasMax"/>.</summary>
     public static ReplicationFactor Spread(int copies)
     {
         Check.That(copies is > 0 and <= ReplicaSet.ReplicasMax);
         return new ReplicationFactor(copies, []);
     }
 
-    /// <summary>One number, spread.</summary>
+    /// <summary>Converts a number to a cluster-wide factor.</summary>
     public static implicit operator ReplicationFactor(int copies) => Spread(copies);
 
-    /// <summary>A number for each data centre, in any order. Null with what is wrong in <paramref name="problem"/>.</summary>
+    /// <summary>
+    /// Creates a factor from counts per data center, in any order. If they are invalid, returns null and sets
+    /// <paramref name="problem"/>.
+    /// </summary>
     public static ReplicationFactor? Of(IEnumerable<DataCentreReplicas> byDataCentre, out string problem)
     {
         DataCentreReplicas[] sorted = [.. byDataCentre.OrderBy(centre => centre.DataCentre, StringComparer.Ordinal)];
@@ -48,7 +51,10 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
         return problem.Length == 0 ? new ReplicationFactor(sorted.Sum(centre => centre.Copies), sorted) : null;
     }
 
-    /// <summary>Reads what <see cref="ToString"/> writes; data centres in any order. What is wrong is said in a sentence.</summary>
+    /// <summary>
+    /// Parses the format of <see cref="ToString"/>, with the data centers in any order. On failure,
+    /// <paramref name="problem"/> is an error message.
+    /// </summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out ReplicationFactor? copies, out string problem)
     {
         copies = null;
@@ -74,7 +80,7 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
         return copies is not null;
     }
 
-    /// <summary>0 for a data centre that is not named.</summary>
+    /// <summary>Returns a data center's replica count, or 0 if it is not listed.</summary>
     public int In(string dataCentre)
     {
         foreach (DataCentreReplicas centre in ByDataCentre)
@@ -85,7 +91,10 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
         return 0;
     }
 
-    /// <summary>Null, or in words why these nodes cannot keep these copies at all. Too few of them in a data centre is no reason.</summary>
+    /// <summary>
+    /// Returns an error message if a listed data center has no nodes, or else null. Having fewer nodes than replicas is
+    /// not an error.
+    /// </summary>
     public string? FindUnknown(IReadOnlyList<NodeInfo> nodes)
     {
         string[] known = [.. nodes.Where(node => !node.IsGoing).Select(node => node.DataCentre).Distinct().Order(StringComparer.Ordinal)];
@@ -99,7 +108,7 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
 
     public override bool Equals(object? obj) => Equals(obj as ReplicationFactor);
 
-    /// <summary>For tables in memory only.</summary>
+    /// <summary>Only for in-memory hash tables. It must not be persisted or sent.</summary>
     public override int GetHashCode() => Total;
 
     public override string ToString() => IsByDataCentre

@@ -4,45 +4,54 @@ using Torc.Core.Maps;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// What a member does whose address is not the one that the cluster map has, as after a move to another host or from a backup. The map names members by id
-/// and birth, so the others take it wherever it comes from; but they dial it where the map says. So it dials them, and has the voters decide a map that says where it is.
+/// Handles a member whose address differs from the cluster map, for example after a move to another host or a restore.
+/// Peers recognize it by node ID and birth (data directory ID) from any address, but they dial the address in the map.
+/// The member therefore dials them, and proposes a map with its new address.
 /// </summary>
 /// <remarks>
-/// A copy of a whole cluster may be started elsewhere while the original runs. Its nodes must not find the original by the map that they have in common: then two nodes
-/// would claim each id. So a node that moved and was told nobody whom the map knows looks for the others only where it was told, and the first map that the copy decides
-/// forgets where the others were.
+/// A clone of an entire cluster may be started while the original is running. Its nodes must not contact the original
+/// through their common map, because two nodes would then claim each ID. So if a moved node is configured only with
+/// addresses that the map does not know, it dials only those, and the clone's first new map clears the other members'
+/// old addresses.
 /// </remarks>
 public static class AddressCorrection
 {
-    /// <summary>Peers do not find this member where the map says.</summary>
+    /// <summary>Whether this member's peer address differs from the one in the map.</summary>
     public static bool HasMoved(ClusterMap map, NodeInfo self) => map.NodeOf(self.Id) is { } listed && listed.PeerAddress != self.PeerAddress;
 
-    /// <summary>The others are not where the map says either, as far as this node was told.</summary>
+    /// <summary>Whether this node's settings suggest that all other members have moved too.</summary>
     public static bool HaveAllMoved(ClusterMap map, NodeInfo self, FormationSettings told)
     {
         if (!HasMoved(map, self))
             return false;
         string[] others = [.. Others(self, told)];
-        bool isNews = !others.All(address => told.Founders?.Contains(address) == true); // the list as it always was says nothing of where the others are now
+        // the original list of first nodes says nothing about their current addresses
+        bool isNews = !others.All(address => told.Founders?.Contains(address) == true);
         return others.Length > 0 && isNews && !map.Nodes.Any(node => node.Id != self.Id && others.Contains(node.PeerAddress));
     }
 
-    /// <summary>The map that says where this member is, to be decided by the voters; null when the present one does, or knows the node under another birth.</summary>
-    /// <param name="map">The present one.</param>
-    /// <param name="self">The member as it is.</param>
-    /// <param name="told">What it was started with.</param>
-    /// <param name="addressOf">Where a member is that this one is linked with; null of others.</param>
+    /// <summary>
+    /// Returns a map with this member's addresses, to be proposed to the voters. Returns null if the map is already
+    /// correct, or lists the node with another birth.
+    /// </summary>
+    /// <param name="map">The current map.</param>
+    /// <param name="self">This node, with its actual addresses.</param>
+    /// <param name="told">The settings that this node was started with.</param>
+    /// <param name="addressOf">Returns the address of a connected member, or null if it is not connected.</param>
     public static ClusterMap? Correct(ClusterMap map, NodeInfo self, FormationSettings told, Func<ushort, string?> addressOf)
     {
         if (map.NodeOf(self.Id) is not { } listed || listed.Birth != self.Birth || listed.IsReachedAs(self))
             return null;
-        // A member that is heard from where the map has it shows that this is no copy: names were changed one by one.
-        bool haveAllMoved = HaveAllMoved(map, self, told) && !map.Nodes.Any(node => node.Id != self.Id && node.PeerAddress.Length > 0 && addressOf(node.Id) == node.PeerAddress);
+        // A member that is connected at its listed address proves that this is not a clone, and that the addresses were
+        // changed one by one.
+        bool haveAllMoved = HaveAllMoved(map, self, told) && !map.Nodes.Any(node =>
+            node.Id != self.Id && node.PeerAddress.Length > 0 && addressOf(node.Id) == node.PeerAddress);
         return ChangeSteps.Move(map, self, haveAllMoved ? [.. map.Nodes.Select(static node => node.Id)] : []);
     }
 
     /// <summary>
-    /// This node in a map; null when it is no member there. One that has no id yet is found by its birth, or by its address when the node that was there lost its data.
+    /// Returns this node's entry in a map, or null if it is not a member. A node without an ID is matched by its birth,
+    /// or by its address if it was wiped.
     /// </summary>
     public static NodeInfo? Find(ClusterMap map, NodeInfo self)
     {
@@ -54,12 +63,13 @@ public static class AddressCorrection
     }
 
     /// <summary>
-    /// Whether another data directory has had this node's place since the present map, as when a disk is replaced and then put back. That one alone may have what the cluster acknowledged meanwhile.
+    /// Whether another data directory has served as this node since the current map, as when a disk is replaced and
+    /// later put back. This node then lacks the writes that were acknowledged in between.
     /// </summary>
     public static bool HadSuccessor(ClusterMap present, ClusterMap newer, NodeInfo self) =>
         present.NodeOf(self.Id)?.Birth == self.Birth && newer.NodeOf(self.Id) is { } listed && listed.Birth != self.Birth;
 
-    /// <summary>Where this node was told that others are.</summary>
+    /// <summary>The configured addresses of other nodes.</summary>
     public static IEnumerable<string> Others(NodeInfo self, FormationSettings told) =>
         told.Seeds.Concat(told.FirstNodes).Where(address => address != self.PeerAddress).Distinct(StringComparer.Ordinal);
 }

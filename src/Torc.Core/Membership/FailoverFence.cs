@@ -4,7 +4,7 @@ namespace Torc.Core.Membership;
 
 /// <summary>
 /// Decides what a peer's map means for this node when the two have different <see cref="FailoverHistory"/> values.
-/// Epochs play no part, because each side of a cut may have decided any number of maps.
+/// Epochs are ignored, because each side of a network partition may have decided any number of maps.
 /// </summary>
 public static class FailoverFence
 {
@@ -28,8 +28,9 @@ public static class FailoverFence
         && own.IsFenced(sender) && theirs.IsFenced(self);
 
     /// <summary>
-    /// The map that a lost node saves, so that it stays fenced after a restart. The survivors' map does not name a node
-    /// that joined the lost side during the cut, or one that returns after the failback.
+    /// The map that a lost node saves, so that it stays fenced after a restart. It adds the node if necessary, because
+    /// the survivors' map lacks a node that joined the lost side during the network partition, or that returns after
+    /// the failback.
     /// </summary>
     public static ClusterMap MapToSave(ClusterMap theirs, NodeInfo self)
     {

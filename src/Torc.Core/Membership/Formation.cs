@@ -8,47 +8,59 @@ public enum FormationOutcome
     /// <summary>Nothing decided yet, or nothing new.</summary>
     Waiting,
 
-    /// <summary>This node made the map. Persist it before the next greeting leaves.</summary>
+    /// <summary>This node created the map. The caller must persist it before sending the next greeting.</summary>
     Made,
 
-    /// <summary>A peer's map lists this node with its birth: it was a member all along. Persist the map before use.</summary>
+    /// <summary>
+    /// A peer's map lists this node with its current birth (data directory ID). The caller must persist the map before
+    /// using it.
+    /// </summary>
     Adopted,
 
-    /// <summary>A peer's map lists this node with another birth: its data was lost. Mark every partition here incomplete, durably, then persist the map.</summary>
+    /// <summary>
+    /// A peer's map lists this node with another birth, so its data was lost. The caller must durably mark every
+    /// partition as catching up, and then persist the map.
+    /// </summary>
     AdoptedAfterWipe,
 
-    /// <summary>The peer was told other first nodes or settings.</summary>
+    /// <summary>The peer was started with different first nodes or settings.</summary>
     SettingsDiffer,
 
     /// <summary>The peer belongs to another cluster, or its map does not list this node.</summary>
     ForeignCluster,
 
-    /// <summary>The peer's map is of the cluster that this node, which has no id, is to join, and does not list it yet.</summary>
+    /// <summary>This node is waiting to join, and the peer's map does not list it yet.</summary>
     NotAMember,
 
-    /// <summary>The first node of this id was removed from the peer's cluster, and this one took its place with an empty data directory: <see cref="Formation.Problem"/> says what to do.</summary>
+    /// <summary>
+    /// This node has an empty data directory and the ID of a first node that was removed.
+    /// <see cref="Formation.Problem"/> explains the remedy.
+    /// </summary>
     WasRemoved,
 
-    /// <summary>The same in a cluster that has failed over. The node gives up its ID, and asks to join.</summary>
+    /// <summary>
+    /// Like <see cref="WasRemoved"/>, but in a cluster that has failed over. The node gives up its ID, and asks to
+    /// join.
+    /// </summary>
     MustJoin,
 
     /// <summary>The peer claims this node's id, or one that no first node has.</summary>
     UnknownNode,
 
-    /// <summary>No map can be made of what the first nodes were told: <see cref="Formation.Problem"/> says why.</summary>
+    /// <summary>The settings do not allow a valid map. <see cref="Formation.Problem"/> gives the reason.</summary>
     Impossible,
 }
 
 /// <summary>
-/// How the first nodes become a cluster without a leader. Each greets the others with who it thinks they all are
-/// (a hash of each, births included). Once every node reports the same list and none has a map, each makes the map from
-/// that list; the planner is deterministic, so all make the same one.
+/// Forms a cluster from its initial members (the first nodes) without a leader. Each node sends the others a list of
+/// identities, which are hashes of the nodes as it knows them, including their births. When all nodes report the same
+/// list and none has a map, each computes the map. The planner is deterministic, so the maps are identical.
 /// </summary>
 /// <remarks>
-/// A node that crashes in between either kept its birth, and finds itself in the map of the others, or lost it, and finds
-/// another birth there: then it was wiped, adopts the map and knows that its partitions are incomplete. A node never
-/// makes a map while any other has one or has not answered: so a node of a running cluster whose disk was
-/// replaced cannot start a second cluster. Births are random, so a list of identities is never seen twice.
+/// A node that crashes during formation later finds itself in the others' map. If that map has another birth for it,
+/// the node was wiped, so it adopts the map and must catch up. A node never creates a map while another node has one or
+/// has not answered, so a member with a replaced disk cannot start a second cluster. Births are random, so a list of
+/// identities never repeats.
 /// </remarks>
 public sealed class Formation
 {
@@ -61,9 +73,12 @@ public sealed class Formation
     private readonly ulong[] _identities;
     private readonly MapConfirmation _confirmation;
 
-    /// <param name="settings">As told to every first node.</param>
-    /// <param name="self">This node; its id is the index of its address among the first nodes. With none of those it has no id, and waits to be listed in a map.</param>
-    /// <param name="map">The persisted map of an earlier run, or null.</param>
+    /// <param name="settings">The settings, which must be the same on all first nodes.</param>
+    /// <param name="self">
+    /// This node. Its ID is the index of its address among the first nodes. Any other node has no ID until a map lists
+    /// it.
+    /// </param>
+    /// <param name="map">The map that was persisted before a restart, or null.</param>
     public Formation(FormationSettings settings, NodeInfo self, ClusterMap? map)
     {
         Check.That(self.Id < settings.FirstNodes.Count || map is not null || self.Id == NodeInfo.NoId);
@@ -89,13 +104,16 @@ public sealed class Formation
 
     public bool KnowsAllNodes => !_identities.AsSpan().Contains(0UL);
 
-    /// <summary>What the planner could not give; filled when this node made the map.</summary>
+    /// <summary>The planner's placement warnings, if this node created the map.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
-    /// <summary>Why this node makes no map and gets none; empty otherwise.</summary>
+    /// <summary>The reason why this node can neither create nor adopt a map, or empty.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>What to send to every other first node, on connecting and at each heartbeat until the cluster has formed.</summary>
+    /// <summary>
+    /// Returns the greeting to send to the other first nodes, on connecting and with each heartbeat until the cluster
+    /// has formed.
+    /// </summary>
     public Greeting Greet() => GreetWithoutMap() with { Identities = [.. _identities], Map = Map };
 
     /// <summary>See <see cref="Greeting.OmitsMap"/>.</summary>
@@ -112,8 +130,8 @@ public sealed class Formation
         Map is null && _confirmation.Tick(now) is { } map ? Adopt(map) : FormationOutcome.Waiting;
 
     /// <summary>
-    /// A peer's greeting. The caller drops what still arrives over an older connection of that peer once a newer one
-    /// has spoken: a greeting from before the peer lost its disk must not be heard after one from afterwards.
+    /// Handles a peer's greeting. Once a newer connection from the peer has delivered a message, the caller must ignore
+    /// older connections, so that a greeting from before a disk loss cannot follow one from after it.
     /// </summary>
     public FormationOutcome Hear(Greeting greeting)
     {
@@ -141,7 +159,7 @@ public sealed class Formation
         return TryMake();
     }
 
-    /// <summary>What is wrong with the peer whose greeting had this outcome, or with this node in its eyes.</summary>
+    /// <summary>Returns the error message for an outcome that rejects a peer or this node.</summary>
     public string WhyRefused(FormationOutcome outcome) => outcome switch
     {
         FormationOutcome.WasRemoved => Problem,
@@ -151,7 +169,7 @@ public sealed class Formation
         _ => throw new InvariantException("Unknown outcome of cluster formation"),
     };
 
-    /// <summary>A later map of the same cluster, decided by its members, takes the place of the one that was made or adopted.</summary>
+    /// <summary>Replaces the map with a later map of the same cluster.</summary>
     public void Advance(ClusterMap map)
     {
         Check.That(Map is not null && map.ClusterId == Map.ClusterId && map.Epoch > Map.Epoch);
@@ -219,7 +237,7 @@ public sealed class Formation
         return isNew ? FormationOutcome.Impossible : FormationOutcome.Waiting;
     }
 
-    /// <summary>Why no map can be made of what the first nodes were told, or null.</summary>
+    /// <summary>Returns the reason why the settings do not allow a valid map, or null.</summary>
     private string? FindProblem(List<NodeInfo> nodes, byte level)
     {
         if (_settings.Copies.IsByDataCentre && level < ClusterLevel.CopiesByDataCentre)
@@ -234,7 +252,7 @@ public sealed class Formation
         $"{feature} requires cluster level {required}, but these nodes are limited to level {level}. "
         + "Upgrade all nodes, or raise level-max.";
 
-    /// <summary>Never 0, which stands for "not heard of".</summary>
+    /// <summary>Hashes a node's description. The result is never 0, which means "unknown".</summary>
     private static ulong IdentityOf(Greeting greeting)
     {
         using var bytes = new ByteWriter();

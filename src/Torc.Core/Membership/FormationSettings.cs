@@ -2,11 +2,16 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Membership;
 
-/// <summary>What every first node must be told alike.</summary>
-/// <param name="FirstNodes">Peer addresses of the first nodes in ascending ordinal order: a node's id is its index. None: the node makes no cluster, it joins one.</param>
+/// <summary>
+/// The settings for forming a cluster, which must match on all its initial members (the first nodes).
+/// </summary>
+/// <param name="FirstNodes">
+/// The peer addresses of the first nodes in ordinal order. A node's ID is its index. Empty for a node that joins an
+/// existing cluster.
+/// </param>
 /// <param name="PartitionCount">A power of two, fixed for the cluster's life. Null selects the default.</param>
-/// <param name="Copies">Wanted of each key, in all or in each data centre.</param>
-/// <param name="Keyspaces">Default consistency levels.</param>
+/// <param name="Copies">The replication factor, either cluster-wide or per data center.</param>
+/// <param name="Keyspaces">The initial database settings, such as the default consistency levels.</param>
 public sealed record FormationSettings(
     IReadOnlyList<string> FirstNodes, int? PartitionCount, ReplicationFactor Copies,
     IReadOnlyList<KeyspaceSettings> Keyspaces)
@@ -23,18 +28,22 @@ public sealed record FormationSettings(
     public const string ComparedSettings = "first nodes, partitions (set it on all first nodes or on none), "
         + "replication factor, consistency levels or cluster name";
 
-    /// <summary>Peer addresses of members of the cluster that a node is to join, or to find again.</summary>
+    /// <summary>The peer addresses through which this node joins or rediscovers its cluster.</summary>
     public IReadOnlyList<string> Seeds { get; init; } = [];
 
     /// <summary>
-    /// Of a member: the first nodes that made its cluster, whatever it was told since. A first node that lost its data has to name the same ones: they give it its id.
+    /// For an existing member, the original first nodes of its cluster, even if the setting has changed since. A wiped
+    /// first node must be started with this same list, because the list determines its ID.
     /// </summary>
     public IReadOnlyList<string>? Founders { get; init; }
 
-    /// <summary>Tells clusters apart that were given the same addresses. Empty: none.</summary>
+    /// <summary>An optional name that distinguishes clusters with the same addresses.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>The highest <see cref="ClusterLevel"/> that the node agrees to; need not be the same on each: the lowest one is that of the first map.</summary>
+    /// <summary>
+    /// The highest <see cref="ClusterLevel"/> that this node allows. It may differ between nodes, and the first map
+    /// gets the lowest value.
+    /// </summary>
     public byte LevelMax { get; init; } = ClusterLevel.Newest;
 
     /// <summary>A cluster gets <see cref="DefaultPartitions"/> only if this holds for all its first nodes.</summary>
@@ -59,7 +68,10 @@ public sealed record FormationSettings(
             ? "start it without the partitions setting"
             : $"start it with --partitions {map.PartitionCount}";
 
-    /// <summary>Equal for equal settings: nodes that were told differently never form a cluster. 0 of a node that makes none.</summary>
+    /// <summary>
+    /// Hashes the settings, so that nodes with different settings never form a cluster. Returns 0 if there are no first
+    /// nodes.
+    /// </summary>
     public ulong Digest()
     {
         IReadOnlyList<string> founders = Founders ?? FirstNodes;

@@ -1,17 +1,17 @@
-// How nodes know which of them live, and hear of a new cluster map, when each talks to a few others only.
+// Detects failed nodes and spreads new cluster maps, while each node talks to only a few others.
 //
-// Every node has a heartbeat counter that it raises once a round. In a round it sends what it knows of all counters to a few random
-// nodes that are up, sometimes to one that is down (else two halves of a healed cluster would never meet) and to a first node;
-// each answers with what it knows better. So a counter reaches all of n nodes in about log n rounds, and a counter that stands still is a
-// silence, judged like any other (PhiAccrual). News are what rose lately: counters of the dead are not repeated.
-// The scheme is that of van Renesse, Minsky and Hayden (1998) with the push and pull of Demers et al. (1987); the probes are those of
-// SWIM (Das, Gupta, Motivala 2002).
+// Every node increments its heartbeat counter once per round, and sends the counters that it knows to a few random live
+// nodes. It sometimes also picks a seed, or a node that is down, so that the two sides of a healed network partition
+// find each other. Each receiver replies with its newer counters. An update thus reaches all n nodes in about log n
+// rounds, and PhiAccrual decides when a counter has stalled for too long. Only recently increased counters are sent, so
+// those of dead nodes stop circulating. The scheme is that of van Renesse, Minsky and Hayden (1998) with the push-pull
+// of Demers et al. (1987). The probes are those of SWIM (Das, Gupta, Motivala 2002).
 //
-// Opinions are never sent: a node that hears nothing of a peer asks it, and then lets others ask it, before it takes it to be
-// down, and what it hears from others are signs of life only. Silence alone removes no node; a map decides who is a member.
+// Nodes exchange only signs of life, never suspicions. A node probes a silent peer directly, and then through other
+// nodes, before it considers the peer down. That never removes the peer, because the cluster map decides membership.
 //
-// A counter starts at the wall clock's seconds, so that a restarted node's is above that of its last run; a node that hears a greater
-// counter of its own (its clock went back) goes above it. Nothing but opinions hangs on that.
+// A counter starts at the Unix time in seconds, so that it keeps increasing across restarts. If the clock went back and
+// a node receives a higher counter for itself, it jumps above that value. Only failure detection depends on this.
 
 using Torc.Core.Maps;
 
@@ -21,10 +21,13 @@ public sealed class Gossip
 {
     private const int MapsKept = 4;
 
-    /// <summary>The nodes of lowest id are where a part of the cluster that was cut off looks for the rest.</summary>
+    /// <summary>The nodes with the lowest IDs act as seeds, through which a partitioned cluster reconnects.</summary>
     private const int SeedsMax = 3;
 
-    /// <summary>New incarnations in one message, about: when a whole cluster starts all are new. A node's own rounds always carry its own.</summary>
+    /// <summary>
+    /// The approximate limit on new incarnations in one message, because all are new when a cluster starts. The
+    /// sender's own is always included.
+    /// </summary>
     private const int IncarnationsTold = 32;
 
     private readonly ushort _self;
@@ -33,7 +36,7 @@ public sealed class Gossip
     private readonly SeededRandom _random;
     private readonly double _deviations;
     private readonly double _deviationMsMin;
-    private readonly long _silenceMicrosMin; // no peer is too silent before
+    private readonly long _silenceMicrosMin; // a shorter silence never causes suspicion
     private readonly List<ClusterMap> _maps = [];
     private readonly List<GossipPeer> _peers = [];
     private readonly List<ushort> _chosen = [];
@@ -46,9 +49,9 @@ public sealed class Gossip
     private int _answers;
 
     /// <param name="self">This node's id.</param>
-    /// <param name="incarnation">New at every start.</param>
+    /// <param name="incarnation">Identifies this process, and changes at every restart.</param>
     /// <param name="tunables">Intervals and limits.</param>
-    /// <param name="random">Whom to talk to.</param>
+    /// <param name="random">Chooses the peers to contact.</param>
     public Gossip(ushort self, ulong incarnation, PeerHealthTunables tunables, SeededRandom random)
     {
         _self = self;
@@ -61,13 +64,13 @@ public sealed class Gossip
         _silenceMicrosMin = (long)(_deviations * _deviationMsMin) * Instant.MicrosPerMs;
     }
 
-    /// <summary>The newest map that is durable here; null while there is none, and nothing is sent then.</summary>
+    /// <summary>The newest map that this node has persisted. While it is null, no gossip is sent.</summary>
     public ClusterMap? Map => _maps.Count == 0 ? null : _maps[^1];
 
-    /// <summary>This node's counter: it rises by one a round.</summary>
+    /// <summary>This node's heartbeat counter, which increases in every round.</summary>
     public ulong Counter => _counter;
 
-    /// <summary>Begins to use a map, which the host made durable. Who is not in it is forgotten.</summary>
+    /// <summary>Switches to a map that the host has persisted, and forgets the nodes that it does not list.</summary>
     public void UseMap(ClusterMap map, Instant now)
     {
         if (_counter == 0)
@@ -90,20 +93,20 @@ public sealed class Gossip
 
     public PeerOpinion OpinionOf(ushort node) => node == _self ? PeerOpinion.Up : Find(node)?.Opinion ?? PeerOpinion.Unknown;
 
-    /// <summary>Whether a node is up as far as this one knows; a suspect is until its probes are over.</summary>
+    /// <summary>Whether a node is believed to be up. A suspected node counts as up until its probes time out.</summary>
     public bool IsLive(ushort node) => node == _self || Find(node) is { IsLive: true };
 
-    /// <summary>The newest run of a node that was heard of; 0 when none was.</summary>
+    /// <summary>Returns the newest known incarnation of a node, or 0 if none is known.</summary>
     public ulong IncarnationOf(ushort node) => node == _self ? _incarnation : Find(node)?.Incarnation ?? 0;
 
-    /// <summary>Something arrived from a node itself.</summary>
+    /// <summary>Records that a message has arrived directly from a node.</summary>
     public void Heard(ushort node, Instant now)
     {
         if (Find(node) is { } peer)
             SignOfLife(peer, now);
     }
 
-    /// <summary>A hint, such as a link that broke, that a node may be gone: it is probed at once, by others too.</summary>
+    /// <summary>Immediately probes a node, both directly and indirectly, for example after its link broke.</summary>
     public void Suspect(ushort node, Instant now, IGossipOutbox outbox)
     {
         if (Find(node) is not { Opinion: PeerOpinion.Up } peer)
@@ -112,7 +115,7 @@ public sealed class Gossip
         ProbeByOthers(peer, outbox);
     }
 
-    /// <summary>Call often: a round when its time has come, and a look at every silence.</summary>
+    /// <summary>Starts a round when one is due, and checks for silent peers. Call it frequently.</summary>
     public void Tick(Instant now, IGossipOutbox outbox)
     {
         if (Map is null)
@@ -135,7 +138,10 @@ public sealed class Gossip
         }
     }
 
-    /// <summary>A message of a peer. A newer map that came with it is given back: to be made durable, then used.</summary>
+    /// <summary>
+    /// Handles a peer's message. If it yields a newer map, the caller must persist that map and then call
+    /// <see cref="UseMap"/>.
+    /// </summary>
     /// <returns>False for a message that is malformed or of another cluster.</returns>
     public bool TryReceive(ushort from, GossipKind kind, ReadOnlySpan<byte> body, Instant now, IGossipOutbox outbox, out ClusterMap? newer)
     {
@@ -161,7 +167,10 @@ public sealed class Gossip
         }
     }
 
-    /// <summary>Live nodes at random, a dead one as likely as there are many of them, and a first node likewise.</summary>
+    /// <summary>
+    /// Chooses random live nodes. It may add a dead node and a seed, each with a probability that grows with their
+    /// share of the cluster.
+    /// </summary>
     private void ChooseTargets()
     {
         _chosen.Clear();
@@ -194,14 +203,17 @@ public sealed class Gossip
     }
 
     /// <summary>
-    /// What rose here lately; in an answer only what <paramref name="theirs"/> lacks, and the counter of who asked when it was
-    /// higher once, so that it goes above that.
+    /// Lists the counters that have increased recently. A reply includes only those that are newer than in
+    /// <paramref name="theirs"/>. It also includes the requester's own counter if that was once higher, so that the
+    /// requester can jump above it.
     /// </summary>
     private HeartbeatDigest Digest(Instant now, HeartbeatDigest? theirs = null, ushort to = 0)
     {
         var digest = new HeartbeatDigest { ClusterId = Map!.ClusterId, MapEpoch = Map.Epoch, Incarnation = _incarnation, Counter = _counter };
         long freshMicros = _tunables.GossipFreshMs * Instant.MicrosPerMs;
-        int next = 0, news = now.MonotonicMicros - _newestIncarnationMicros < freshMicros ? _peers.Count(peer => now.MonotonicMicros - peer.IncarnationMicros < freshMicros) : 0;
+        int next = 0, news = now.MonotonicMicros - _newestIncarnationMicros < freshMicros
+            ? _peers.Count(peer => now.MonotonicMicros - peer.IncarnationMicros < freshMicros)
+            : 0;
         foreach (GossipPeer peer in _peers)
         {
             bool isAsker = theirs is not null && peer.Node == to;
@@ -316,7 +328,7 @@ public sealed class Gossip
         }
     }
 
-    /// <summary>Probe: origin 2, sequence 4. The origin is who wants to know.</summary>
+    /// <summary>Sends a probe: origin u16, sequence u32. The origin is the node that suspects the peer.</summary>
     private static void SendProbe(ushort to, ushort origin, uint sequence, IGossipOutbox outbox)
     {
         ByteWriter body = outbox.Begin(to, GossipKind.Probe);
@@ -325,7 +337,7 @@ public sealed class Gossip
         outbox.End(to);
     }
 
-    /// <summary>Answer to a probe: probed node 2, origin 2, sequence 4.</summary>
+    /// <summary>Sends the reply to a probe: probed node u16, origin u16, sequence u32.</summary>
     private static void SendProbeAnswer(ushort to, ushort probed, ushort origin, uint sequence, IGossipOutbox outbox)
     {
         ByteWriter body = outbox.Begin(to, GossipKind.ProbeAnswer);

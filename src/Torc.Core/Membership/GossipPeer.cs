@@ -1,36 +1,38 @@
 namespace Torc.Core.Membership;
 
-/// <summary>One node's opinion of another. Never sent.</summary>
+/// <summary>This node's view of whether a peer is up. It is never sent to other nodes.</summary>
 public enum PeerOpinion : byte
 {
-    /// <summary>Nothing was ever heard of it.</summary>
+    /// <summary>There has been no sign of life from the peer yet.</summary>
     Unknown,
     Up,
 
-    /// <summary>It is probed; until the probes are over it counts as up.</summary>
+    /// <summary>The peer is being probed, and counts as up until the probes time out.</summary>
     Suspected,
     Down,
 }
 
-/// <summary>What <see cref="Gossip"/> keeps of one other node.</summary>
+/// <summary>The state that <see cref="Gossip"/> keeps for one peer.</summary>
 internal sealed class GossipPeer(ushort node, int intervalsMax)
 {
     public readonly PhiAccrual Intervals = new(intervalsMax);
 
     public ushort Node { get; } = node;
 
-    /// <summary>The greatest that was heard, from whomever.</summary>
+    /// <summary>The peer's highest heartbeat counter that any node has reported.</summary>
     public ulong Counter { get; set; }
 
     public ulong Incarnation { get; set; }
 
-    /// <summary>When the incarnation was learned: news for a while.</summary>
+    /// <summary>
+    /// When this node learned of the peer's latest restart (incarnation). Only recent incarnations are gossiped.
+    /// </summary>
     public long IncarnationMicros { get; set; }
 
-    /// <summary>When the counter last rose here.</summary>
+    /// <summary>When this node last saw the counter increase.</summary>
     public long RoseMicros { get; set; }
 
-    /// <summary>The last sign of life of any kind.</summary>
+    /// <summary>The time of the last sign of life of any kind.</summary>
     public long HeardMicros { get; set; }
 
     public PeerOpinion Opinion { get; set; }
@@ -39,7 +41,7 @@ internal sealed class GossipPeer(ushort node, int intervalsMax)
 
     public bool IsProbedByOthers { get; set; }
 
-    /// <summary>Of the probes under way; answers to others say nothing.</summary>
+    /// <summary>The sequence number of the current probe. Replies with other numbers are ignored.</summary>
     public uint ProbeSequence { get; set; }
 
     public long MapSentMicros { get; set; } = long.MinValue / 2;

@@ -4,7 +4,7 @@ using Torc.Core.Maps;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// What nodes tell each other while a cluster forms.
+/// The message that nodes exchange while a cluster forms.
 /// <code>
 /// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
 /// | format 2 | settings digest  8 | sender, as in cluster map  | level  1 | identity count  2 | identities  8 each | map, a blob |
@@ -13,10 +13,13 @@ namespace Torc.Core.Membership;
 /// The highest bit of the level is <see cref="AllowsDefaultPartitions"/>. Older versions read it as part of a level
 /// above their own, which does not change the level that they choose.
 /// </summary>
-/// <param name="SettingsDigest">Of the <see cref="FormationSettings"/> that the sender was told.</param>
-/// <param name="Sender">The sender as it wants to be in the map.</param>
-/// <param name="Level">The highest <see cref="ClusterLevel"/> that the sender agrees to.</param>
-/// <param name="Identities">By node id: a hash of each first node as the sender last heard of it, its birth and level included; 0 when it has not.</param>
+/// <param name="SettingsDigest">The hash of the sender's <see cref="FormationSettings"/>.</param>
+/// <param name="Sender">The sender's proposed entry in the cluster map.</param>
+/// <param name="Level">The highest <see cref="ClusterLevel"/> that the sender allows.</param>
+/// <param name="Identities">
+/// For each initial member by ID, a hash of its description as the sender last received it, including its data
+/// directory ID and level. 0 means unknown.
+/// </param>
 /// <param name="Map">The sender's map; null while it has none.</param>
 public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level, IReadOnlyList<ulong> Identities, ClusterMap? Map)
 {

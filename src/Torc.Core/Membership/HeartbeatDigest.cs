@@ -3,20 +3,21 @@ using System.Diagnostics.CodeAnalysis;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// What a round of gossip and its answer say. Counters rise at about the same pace everywhere, and ids are dense, so that an
-/// entry is the distance to the one before and the distance to the sender's own counter: two bytes mostly, two kilobytes for a
-/// thousand nodes.
+/// The heartbeat counters in a gossip message or its reply. Node IDs are dense and all counters increase at about the
+/// same rate, so IDs are encoded relative to the previous ID, and counters relative to the sender's. An entry usually
+/// takes two bytes, or two kilobytes for a thousand nodes. An incarnation identifies one start of a node.
 /// <code>
 /// +--------------+-------------+-----------------------+---------------+---------+
 /// | cluster id 8 | map epoch 8 | sender's incarnation 8 | its counter 8 | count 2 |
 /// +--------------+-------------+-----------------------+---------------+---------+
-///  entry: (id - previous id) * 2 + has incarnation, varint | sender's counter - counter, zigzag varint | incarnation 8, when it has
+///  entry: (id - previous id) * 2 + has incarnation, varint | sender's counter - counter, zigzag varint |
+///         optional incarnation 8
 /// </code>
-/// Ids ascend; the first is relative to -1. A varint has seven bits a byte, low ones first.
+/// IDs are in ascending order, and the first is relative to -1. Varints are LEB128.
 /// </summary>
 internal sealed class HeartbeatDigest
 {
-    /// <summary>No counter goes beyond, so that none can be driven to the end of its range.</summary>
+    /// <summary>Higher counters are rejected, so that a bad message cannot make a counter overflow.</summary>
     public const ulong CounterMax = 1UL << 62;
 
     public readonly record struct Entry(ushort Node, ulong Counter, ulong Incarnation);
@@ -29,7 +30,7 @@ internal sealed class HeartbeatDigest
 
     public ulong Counter { get; init; }
 
-    /// <summary>In ascending order of node.</summary>
+    /// <summary>Sorted by node ID.</summary>
     public List<Entry> Entries { get; } = [];
 
     public void Encode(ByteWriter to)

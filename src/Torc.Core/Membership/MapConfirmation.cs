@@ -9,7 +9,9 @@ namespace Torc.Core.Membership;
 /// </summary>
 internal sealed class MapConfirmation(NodeInfo self)
 {
-    /// <summary>The members that could confirm the map may be dead, or may have lost their disks too.</summary>
+    /// <summary>
+    /// Limits the wait, because the members that could confirm the map may be dead or may have lost their disks too.
+    /// </summary>
     private const long WaitMicrosMax = 10_000_000;
 
     private readonly HashSet<ushort> _withoutMap = [];
@@ -44,7 +46,10 @@ internal sealed class MapConfirmation(NodeInfo self)
         return now.MonotonicMicros - _heldSinceMicros >= WaitMicrosMax || !CanBeConfirmed(_held) ? Release() : null;
     }
 
-    /// <summary>A later map may already list the new birth, because a node with an ID is readmitted unasked.</summary>
+    /// <summary>
+    /// Whether this node may be a wiped member of a cluster that can fail over. A matching birth (data directory ID)
+    /// does not rule that out, because the cluster automatically records the new birth of a node that has an ID.
+    /// </summary>
     private bool MayHaveForgottenFailover(ClusterMap map) =>
         map is { DataCentreCount: > 1, Level: >= ClusterLevel.Failovers }
         && AddressCorrection.Find(map, self) is { } listed

@@ -3,25 +3,29 @@ using Torc.Core.Maps;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// The difference between a cluster map and an older one, for peers that hold the older one. The encodings are compared byte by byte. So a change of one partition
-/// takes some tens of bytes, where the map of a thousand nodes has a hundred thousand.
+/// Encodes a cluster map as a binary diff against an older map that the receiver has. A change of one partition takes
+/// tens of bytes, while the full map of a thousand nodes takes about 100 KB.
 /// <code>
 /// +--------------+---------------+-------------+---------------------+--------------------------------------------+
-/// | base epoch 8 | cluster id  8 | new epoch 8 | hash of the new 8   | steps: copied u32 | from u32 | inserted blob |
+/// | base epoch 8 | cluster id  8 | new epoch 8 | new map's hash 8    | steps: copied u32, from u32, inserted blob |
 /// +--------------+---------------+-------------+---------------------+--------------------------------------------+
 /// </code>
-/// Base epoch 0 is nothing: the one step inserts the whole map. A step copies bytes of the base, then inserts. The hash is that of the whole new encoding. It shows
-/// when the receiver's base differs from the sender's, which never happens between maps of one epoch.
+/// Each step copies bytes from the base map and then inserts new bytes. Base epoch 0 means that there is no base, so a
+/// single step inserts the entire map. The hash detects a receiver whose base differs from the sender's, which should
+/// never happen for the same epoch.
 /// </summary>
 public static class MapDelta
 {
-    /// <summary>A map of <see cref="ClusterMap.NodesMax"/> nodes and <see cref="ClusterMap.PartitionsMax"/> partitions stays below.</summary>
+    /// <summary>
+    /// Large enough for a map with <see cref="ClusterMap.NodesMax"/> nodes and <see cref="ClusterMap.PartitionsMax"/>
+    /// partitions.
+    /// </summary>
     public const int MapBytesMax = 4 << 20;
 
     private const int BlockBytes = 16;
 
-    /// <param name="from">What the receiver holds, or null for a whole map.</param>
-    /// <param name="map">What it shall hold.</param>
+    /// <param name="from">The receiver's current map, or null to send the full map.</param>
+    /// <param name="map">The new map.</param>
     /// <param name="to">Receives the message.</param>
     public static void Encode(ClusterMap? from, ClusterMap map, ByteWriter to)
     {
@@ -36,7 +40,9 @@ public static class MapDelta
         WriteSteps(older.Written, newer.Written, to);
     }
 
-    /// <summary>The new map; null when the bytes are not one, or <paramref name="current"/> is not their base.</summary>
+    /// <summary>
+    /// Returns the new map, or null if the message is malformed, outdated or not based on <paramref name="current"/>.
+    /// </summary>
     public static ClusterMap? Apply(ReadOnlySpan<byte> message, ClusterMap current)
     {
         var reader = new ByteReader(message);
@@ -62,8 +68,8 @@ public static class MapDelta
     }
 
     /// <summary>
-    /// Finds each block of the base in the new bytes by its hash and extends the match, greedily from the front: rows that moved
-    /// because one was put in or taken out are found where they are.
+    /// Finds blocks of the base in the new bytes by their hashes, and extends each match greedily. This also finds data
+    /// that an insertion or a removal has shifted.
     /// </summary>
     private static void WriteSteps(ReadOnlySpan<byte> older, ReadOnlySpan<byte> newer, ByteWriter to)
     {
@@ -95,7 +101,10 @@ public static class MapDelta
         to.WriteBlob(inserted);
     }
 
-    /// <summary>How many bytes from <paramref name="next"/> on are in the base, tried first where they would be if nothing had moved.</summary>
+    /// <summary>
+    /// Returns the length of the match in the base for the bytes at <paramref name="next"/>, or 0. It first tries the
+    /// offset at which they would be if nothing had shifted.
+    /// </summary>
     private static int FindMatch(
         ReadOnlySpan<byte> older, ReadOnlySpan<byte> newer, int next, Dictionary<ulong, int> blocks, int expected, out int start)
     {

@@ -3,18 +3,19 @@ using Torc.Core.Maps;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// What one node sees of its peers over its own links: whether they can be reached, how far their clocks are from its own, how
-/// fast they answer. Opinions are local and never sent on, and decide only whom to ask first and what to refuse early: no
-/// safety hangs on them.
+/// Tracks the reachability, clock offset and latency of each peer, as measured over this node's own links. The results
+/// stay local. They only decide which peer to ask first and which requests to fail early, so no safety property depends
+/// on them.
 /// </summary>
 /// <remarks>
-/// A peer that can be reached takes requests: its link is open and its heartbeats on it are not unusually late
-/// (<see cref="PhiAccrual"/>). A closed link is known at once, silence on an open one within <see cref="PeerHealthTunables.DownAfterMs"/>
-/// when the peer was steady. Whether the peer lives at all is another question, which <see cref="Gossip"/> answers.
+/// A peer is reachable if its link is open and its heartbeats are not unusually late (<see cref="PhiAccrual"/>). A
+/// closed link is detected immediately. Silence on an open link is detected within
+/// <see cref="PeerHealthTunables.DownAfterMs"/> if the heartbeats were regular. Whether an unreachable peer is still
+/// alive is a separate question, which <see cref="Gossip"/> answers.
 /// </remarks>
 public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
 {
-    /// <summary>Of fewer clocks none can be told to be wrong.</summary>
+    /// <summary>The number of clocks that is needed to identify an outlier.</summary>
     private const int ClocksMin = 3;
 
     private readonly double _deviations = PhiAccrual.DeviationsOf(tunables.PhiMax);
@@ -37,7 +38,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
             _peers[node] = null;
     }
 
-    /// <summary>Anything at all arrived from a peer.</summary>
+    /// <summary>Records that a message of any kind has arrived from a peer.</summary>
     public void Heard(ushort node, Instant now) => PeerOf(node).HeardMicros = now.MonotonicMicros;
 
     /// <summary>
@@ -51,10 +52,12 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         peer.Epochs.Clear();
     }
 
-    /// <summary>The peer's whole silence counts again.</summary>
+    /// <summary>Undoes <see cref="Excuse"/>, so that silence is measured from the peer's last message again.</summary>
     public void RevokeExcuse(ushort node) => Find(node)?.ExcusedMicros = 0;
 
-    /// <summary>A heartbeat arrived. Only the intervals between regular ones show how steady the peer is.</summary>
+    /// <summary>
+    /// Records a heartbeat. Only the intervals between regularly scheduled heartbeats feed the failure detector.
+    /// </summary>
     public void HeardHeartbeat(ushort node, Instant now, bool isRegular = true)
     {
         Peer peer = PeerOf(node);
@@ -67,7 +70,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     /// <summary>In a large full mesh, heartbeats are rarer and silences may be longer by this factor.</summary>
     public int Stretch { get; set; } = 1;
 
-    /// <summary>Whether a peer takes requests. This node itself always does.</summary>
+    /// <summary>Whether a peer is reachable for requests. Always true for this node.</summary>
     public bool IsUp(ushort node, Instant now)
     {
         if (node == self)
@@ -77,10 +80,12 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
             < peer.SilenceMsMax * Instant.MicrosPerMs;
     }
 
-    /// <summary>A peer told its wall clock in an answer to a message.</summary>
+    /// <summary>Records the wall-clock time that a peer reported in a reply.</summary>
     /// <param name="node">The peer.</param>
     /// <param name="peerWallMs">Its wall clock when it answered.</param>
-    /// <param name="roundTripMicros">From sending the question to now; the peer's reading is taken to be from the middle.</param>
+    /// <param name="roundTripMicros">
+    /// The round-trip time. The peer is assumed to have read its clock halfway through.
+    /// </param>
     /// <param name="now">When the answer arrived.</param>
     public void ObserveClock(ushort node, long peerWallMs, long roundTripMicros, Instant now)
     {
@@ -97,12 +102,13 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     public long ClockOffsetMs(ushort node, Instant now) => Find(node) is { Epochs.Count: > 0 } peer ? peer.EpochMs - EpochMsOf(now) : 0;
 
     /// <summary>
-    /// The median clock of this node and its peers. With one peer nobody can say who is wrong, and both keep their own clock. Peers that were heard once count while they are down, too: their
-    /// clocks go on, and a node that was wrong beside three is not right beside one. Those that were removed since do not.
+    /// Returns the median clock of this node and its peers. With only one peer, neither clock can be identified as
+    /// wrong, so each node keeps its own. A measured peer still counts while it is down, so that a wrong clock does not
+    /// become acceptable when peers fail. Removed nodes do not count.
     /// </summary>
-    /// <param name="skewMsMax">What a clock may be wrong by.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="map">Whose members count; null before there is one: then all.</param>
+    /// <param name="skewMsMax">The maximum tolerated clock skew.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="map">The map whose members count, or null to count all peers.</param>
     public AgreedClock AgreedClock(long skewMsMax, Instant now, ClusterMap? map)
     {
         var epochs = new List<long> { EpochMsOf(now) };
@@ -114,7 +120,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         return new AgreedClock(epochs.Count < ClocksMin ? null : Median([.. epochs], near: EpochMsOf(now)), skewMsMax);
     }
 
-    /// <summary>How long a peer took to answer a request.</summary>
+    /// <summary>Records how long a peer took to answer a request.</summary>
     public void ObserveLatency(ushort node, long micros)
     {
         Peer peer = PeerOf(node);
@@ -123,13 +129,21 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
             : Math.Max(peer.LatencyMicros + (micros - peer.LatencyMicros) * tunables.LatencyWeightSixteenths / 16, 1);
     }
 
-    /// <summary>Moving average of a peer's answers; 0 for this node and for a peer that never answered, so that it is tried.</summary>
+    /// <summary>
+    /// The moving average of a peer's latency. It is 0 for this node, and for a peer that has never answered, so that
+    /// such a peer is tried.
+    /// </summary>
     public long LatencyMicros(ushort node) => Find(node)?.LatencyMicros ?? 0;
 
-    /// <summary>What the wall clock showed when the monotonic one was at 0. Intervals between clocks are taken by it, because it changes only when a clock jumps.</summary>
+    /// <summary>
+    /// Returns the wall-clock time at which the monotonic clock was 0. Clocks are compared by this value, because it
+    /// changes only when a clock jumps.
+    /// </summary>
     private static long EpochMsOf(Instant now) => now.WallMs - (now.MonotonicMicros / Instant.MicrosPerMs);
 
-    /// <summary>Of an odd number the middle one; of an even number the one of the middle two nearer to <paramref name="near"/>.</summary>
+    /// <summary>
+    /// Returns the median. For an even count, it picks the middle value that is closer to <paramref name="near"/>.
+    /// </summary>
     private static long Median(long[] values, long near)
     {
         Array.Sort(values);

@@ -1,14 +1,15 @@
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// How unusual a silence is, given the times between signs of life that came before it: φ = -log10 of the probability that the next
-/// sign comes even later, when those times are taken as normally distributed. φ = 8 is wrong once in 10^8 times.
-/// Hayashibara, Défago, Yared, Katayama: "The φ accrual failure detector", SRDS 2004.
+/// The φ accrual failure detector (Hayashibara, Défago, Yared, Katayama, SRDS 2004). It models heartbeat intervals as
+/// normally distributed, and rates a silence by φ = -log10 of the probability that the next heartbeat arrives even
+/// later. A threshold of 8 gives one false positive in 10^8.
 /// </summary>
 /// <remarks>
-/// The limit in φ is turned into a limit in standard deviations once, so that a look at a peer is one comparison. The deviation has
-/// a floor: with steady signs of life the measured one goes to zero, and a pause of nothing would be a death. The tail of the
-/// normal distribution is the logistic approximation of Bowling, Khasawneh, Kaewkuekool and Cho (2009).
+/// The threshold is converted to a number of standard deviations once, so that checking a peer takes one comparison.
+/// The deviation has a lower bound, because it approaches zero with regular heartbeats, and the slightest delay would
+/// then count as a failure. The tail of the normal distribution uses the logistic approximation of Bowling, Khasawneh,
+/// Kaewkuekool and Cho (2009).
 /// </remarks>
 internal sealed class PhiAccrual(int samplesMax)
 {
@@ -39,9 +40,9 @@ internal sealed class PhiAccrual(int samplesMax)
     }
 
     /// <summary>The silence, in milliseconds, at which φ reaches a limit.</summary>
-    /// <param name="deviations">What <see cref="DeviationsOf"/> says of the limit.</param>
-    /// <param name="expectedMs">The time between signs of life while too few were seen.</param>
-    /// <param name="deviationMsMin">The floor.</param>
+    /// <param name="deviations">The limit, converted with <see cref="DeviationsOf"/>.</param>
+    /// <param name="expectedMs">The mean interval to assume until there are samples.</param>
+    /// <param name="deviationMsMin">The lower bound of the standard deviation.</param>
     public long SilenceMsMax(double deviations, long expectedMs, double deviationMsMin)
     {
         double mean = _count == 0 ? expectedMs : (double)_sum / _count;
@@ -49,7 +50,7 @@ internal sealed class PhiAccrual(int samplesMax)
         return (long)Math.Round(mean + deviations * Math.Max(Math.Sqrt(variance), deviationMsMin));
     }
 
-    /// <summary>φ of a silence that is so many standard deviations longer than the mean.</summary>
+    /// <summary>Returns φ for a silence that exceeds the mean by the given number of standard deviations.</summary>
     public static double Phi(double deviations)
     {
         double odds = Math.Exp(-deviations * (1.5976 + 0.070566 * deviations * deviations));

@@ -1,20 +1,24 @@
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// Whose disk is so slow that others should do what can be done elsewhere: coordinate, and answer reads. Each node judges its own, by how long
-/// its syncs take beside those that others tell, and tells it with every heartbeat. So all agree whom to pass over, within a heartbeat, which
-/// read-modify-writes need: a judgement of each node about each other one would differ for long.
+/// Tracks which nodes have such slow disks that other replicas should coordinate requests and serve reads. Each node
+/// compares its own sync latency with those of its peers, and sends its verdict in every heartbeat. All nodes therefore
+/// agree within one heartbeat on which node to skip. Read-modify-writes need that agreement, which independent
+/// assessments by each peer would not give.
 /// </summary>
 /// <remarks>
-/// Slow is what is much slower than the median of the others, and slow by itself; where all disks are alike nobody is. It has to last,
-/// because each change of mind moves coordinators.
+/// A disk is slow if it exceeds both an absolute threshold and a multiple of the peers' median, so equally slow disks
+/// are never flagged. A new state must persist for a while, because each change moves coordinators.
 /// </remarks>
 public sealed class SlowDisks
 {
     /// <summary>A disk that syncs faster is never slow.</summary>
     public const long SlowFromMicros = 30_000;
 
-    /// <summary>How many times the median of the others; half of it, and of <see cref="SlowFromMicros"/>, to be fast again.</summary>
+    /// <summary>
+    /// The multiple of the peers' median above which a disk is slow. For hysteresis, this ratio and
+    /// <see cref="SlowFromMicros"/> are halved while the disk is flagged.
+    /// </summary>
     public const int SlowRatio = 4;
 
     public const long SlowAfterMicros = 1_500_000;
@@ -23,16 +27,16 @@ public sealed class SlowDisks
     private readonly SortedDictionary<ushort, (long SyncMicros, bool IsSlow)> _told = [];
     private long _steadySinceMicros;
 
-    /// <summary>This node's judgement of its own disk.</summary>
+    /// <summary>Whether this node considers its own disk slow.</summary>
     public bool IsOwnSlow { get; private set; }
 
-    /// <summary>What a peer says of its own.</summary>
+    /// <summary>Whether a peer has reported that its disk is slow.</summary>
     public bool IsSlow(ushort node) => _told.TryGetValue(node, out (long, bool IsSlow) told) && told.IsSlow;
 
-    /// <summary>A peer told how long its syncs take, and its judgement of that.</summary>
+    /// <summary>Records a peer's sync latency and its verdict on its own disk.</summary>
     public void Hear(ushort node, long syncMicros, bool isSlow) => _told[node] = (syncMicros, isSlow);
 
-    /// <summary>Nothing is known of a peer any more.</summary>
+    /// <summary>Discards a peer's report.</summary>
     public void Forget(ushort node) => _told.Remove(node);
 
     /// <summary>
@@ -41,9 +45,11 @@ public sealed class SlowDisks
     /// </summary>
     public void OnResumed(Instant now) => _steadySinceMicros = now.MonotonicMicros;
 
-    /// <summary>Judges this node's disk; call it every now and then. True when the judgement changed.</summary>
-    /// <param name="ownMicros">How long syncs take here, on average of late.</param>
-    /// <param name="now">The instant.</param>
+    /// <summary>
+    /// Reevaluates this node's disk, and returns true if the verdict has changed. Call it periodically.
+    /// </summary>
+    /// <param name="ownMicros">This node's recent average sync latency.</param>
+    /// <param name="now">The current time.</param>
     public bool Judge(long ownMicros, Instant now)
     {
         bool looksSlow = _told.Count > 0 && LooksSlow(ownMicros, MedianOfOthers(), IsOwnSlow ? 2 : 1);
@@ -62,7 +68,7 @@ public sealed class SlowDisks
     private static bool LooksSlow(long own, long median, int leniency) =>
         own > SlowFromMicros / leniency && own > median * (SlowRatio / leniency);
 
-    /// <summary>The upper one of two in the middle: when half of the disks are slow, none stands out.</summary>
+    /// <summary>Returns the upper median, so that no disk stands out when half of them are slow.</summary>
     private long MedianOfOthers()
     {
         long[] micros = [.. _told.Values.Select(static told => told.SyncMicros)];

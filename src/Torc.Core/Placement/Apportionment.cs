@@ -1,16 +1,19 @@
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Divides a whole number of seats by weight, with a cap for each party: shares that would pass their cap are filled
-/// to it and leave their rest to the others; what then remains goes by the largest remainder (Hamilton's method).
-/// Integers only, so that every machine divides alike. Every result is within one of the exact capped share.
+/// Divides a number of seats (replicas) among parties (nodes or failure domains) by weight, with a cap for each party.
+/// A party whose share exceeds its cap gets the cap, and the remaining seats are divided by the largest remainder
+/// (Hamilton's method). It uses only integers, so every machine gets the same result. Each result is within one of the
+/// exact capped share.
 /// </summary>
 internal static class Apportionment
 {
-    /// <param name="seats">To be given out.</param>
-    /// <param name="weights">By party.</param>
-    /// <param name="caps">By party.</param>
-    /// <param name="present">What each party has now, or null: of equal remainders the one with more comes first.</param>
+    /// <param name="seats">The total to divide.</param>
+    /// <param name="weights">The weight of each party.</param>
+    /// <param name="caps">The maximum for each party.</param>
+    /// <param name="present">
+    /// The current seats of each party, or null. If remainders are equal, the party with more seats wins.
+    /// </param>
     public static int[] Divide(int seats, IReadOnlyList<long> weights, IReadOnlyList<long> caps, IReadOnlyList<long>? present = null)
     {
         Check.That(caps.Sum() >= seats && weights.All(weight => weight > 0));

@@ -2,7 +2,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
 
-/// <summary>One place of the tree cluster, data centre, rack, node, with the replicas that it still has to hold.</summary>
+/// <summary>
+/// An element of the hierarchy cluster, data center, rack and node, with the number of replicas that remain to be
+/// placed in it.
+/// </summary>
 internal sealed class FailureDomain
 {
     private FailureDomain(int order, int nodeIndex, long weight, List<FailureDomain> children)
@@ -14,10 +17,10 @@ internal sealed class FailureDomain
         Children = children;
     }
 
-    /// <summary>Index of the first node below: unique among siblings, the same on every machine.</summary>
+    /// <summary>The lowest node index in this domain, which orders siblings deterministically.</summary>
     public int Order { get; }
 
-    /// <summary>-1 for anything but a node.</summary>
+    /// <summary>The node's index, or -1 if this domain is not a single node.</summary>
     public int NodeIndex { get; }
 
     public long Weight { get; }
@@ -28,7 +31,7 @@ internal sealed class FailureDomain
 
     public int Left { get; set; }
 
-    /// <summary>Replicas that are here now, once they were told.</summary>
+    /// <summary>The number of replicas that the domain currently stores, as set by <see cref="Remember"/>.</summary>
     public long Present { get; private set; }
 
     public static FailureDomain TreeOf(NodeInfo[] nodes)
@@ -39,7 +42,7 @@ internal sealed class FailureDomain
                 .Select(rack => Of(rack.Select(index => new FailureDomain(index, index, nodes[index].Weight, [])))))));
     }
 
-    /// <summary>Takes given numbers of replicas per node.</summary>
+    /// <summary>Sets the number of replicas to place on each node, and sums them for the enclosing domains.</summary>
     public void Assume(int[] replicasPerNode)
     {
         foreach (FailureDomain child in Children)
@@ -54,7 +57,7 @@ internal sealed class FailureDomain
         Present = NodeIndex >= 0 ? presentPerNode[NodeIndex] : Children.Sum(child => child.Present);
     }
 
-    /// <summary>The replicas still to hold, per node.</summary>
+    /// <summary>Copies each node's remaining share into an array.</summary>
     public void Collect(int[] replicasPerNode)
     {
         foreach (FailureDomain child in Children)
@@ -63,7 +66,9 @@ internal sealed class FailureDomain
             replicasPerNode[NodeIndex] = Left;
     }
 
-    /// <summary>No child at any level holds more replicas of one partition than it must.</summary>
+    /// <summary>
+    /// Whether the shares let each partition's replicas be spread as widely as possible at every level.
+    /// </summary>
     public bool KeepsApart(int partitions)
     {
         if (NodeIndex >= 0)
@@ -72,7 +77,9 @@ internal sealed class FailureDomain
         return Children.Zip(caps).All(pair => pair.First.Left <= pair.Second && pair.First.KeepsApart(partitions));
     }
 
-    /// <summary>Divides replicas among the children by weight, within the caps that keep copies apart.</summary>
+    /// <summary>
+    /// Divides replicas among the children by weight, within the caps that keep a partition's replicas apart.
+    /// </summary>
     public void Share(int replicas, int partitions)
     {
         Left = replicas;
@@ -84,7 +91,10 @@ internal sealed class FailureDomain
             Children[index].Share(shares[index], partitions);
     }
 
-    /// <summary>The smallest number of copies of one partition per child that is enough, and no child above its nodes.</summary>
+    /// <summary>
+    /// Returns each child's maximum share. It allows the fewest replicas per partition that still fit the total, and
+    /// never more than the child has nodes.
+    /// </summary>
     private long[] Caps(int replicas, int partitions)
     {
         for (int copies = 1; ; copies++)

@@ -1,6 +1,9 @@
 namespace Torc.Core.Placement;
 
-/// <summary>Moves first places between nodes along chains of swaps within partitions. Nodes are indices.</summary>
+/// <summary>
+/// Balances how often each node is the first (preferred) replica, by reordering the replicas along a chain of
+/// partitions. Nodes are identified by index.
+/// </summary>
 internal sealed class FirstPlaceShifts
 {
     private readonly int[] _firsts;
@@ -21,7 +24,10 @@ internal sealed class FirstPlaceShifts
         }
     }
 
-    /// <summary>Moves one first place between a node and the nearest node that may take or give one.</summary>
+    /// <summary>
+    /// Makes a node first in one partition fewer (if <paramref name="away"/>) or one more. The nearest node that
+    /// satisfies <paramref name="ends"/> gets the opposite change.
+    /// </summary>
     public bool TryShift(int node, Predicate<int> ends, bool away)
     {
         if (FindChain(node, ends, away) is not { } end)

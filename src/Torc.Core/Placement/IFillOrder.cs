@@ -9,7 +9,7 @@ internal interface IFillOrder
     /// <summary>Sorts a domain's eligible children, starting with the one that should get the next replica.</summary>
     IEnumerable<FailureDomain> Sort(FailureDomain parent, Func<FailureDomain, bool> isEligible, int partition);
 
-    /// <summary>A child has received replicas, and has passed them on to its own children.</summary>
+    /// <summary>Called after a child has received replicas and has passed them on to its own children.</summary>
     void OnFilled(FailureDomain parent, FailureDomain child)
     {
     }

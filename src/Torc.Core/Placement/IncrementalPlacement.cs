@@ -2,27 +2,29 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
 
-/// <summary>Which replicas a change may move beyond those that it has to.</summary>
+/// <summary>Which replicas a topology change may move for balance, in addition to the required moves.</summary>
 internal enum MoveScope
 {
-    /// <summary>Only to nodes that join: never between two old nodes.</summary>
+    /// <summary>Replicas move only to joining nodes, never between existing nodes.</summary>
     ToJoining,
 
-    /// <summary>Only those that need another node anyway, or that go back to a node that has the data.</summary>
+    /// <summary>Only replicas that must move anyway, or that return to a node that has the data.</summary>
     Displaced,
 
-    /// <summary>Any that brings a node nearer to its share.</summary>
+    /// <summary>Any replica whose move brings a node closer to its share.</summary>
     Any,
 }
 
 /// <summary>
-/// Turns the present sets of replicas into those that a change wants, moving as little as it can. First what has to go goes. Then gaps are filled where most is
-/// lacking, and copies that are too close are parted. At last single replicas go from nodes above their share to nodes below it, while the scope allows and no set gets
-/// worse. It starts from what is, never from a fresh plan.
+/// Adapts the current replica sets to a topology change, with as few moves as possible. It first drops departing and
+/// surplus replicas, and fills the gaps with the nodes that are furthest below their share. It then separates replicas
+/// that share a failure domain. Finally it moves single replicas from nodes above their share to nodes below it, as
+/// long as the scope allows that and no set becomes less spread out.
 /// </summary>
 /// <remarks>
-/// A fresh plan of <see cref="ReplicaPlacement"/> matched to the present one was not taken: two even plans of nearly the same nodes have
-/// little in common, and no matching makes up for that. Nodes are indices; every choice has a last tie-break by index, so all machines plan alike.
+/// Matching a fresh <see cref="ReplicaPlacement"/> to the current one would move far more data, because two balanced
+/// plans for nearly the same nodes have little in common. Nodes are identified by index, which also breaks all ties, so
+/// every machine computes the same plan.
 /// </remarks>
 internal sealed class IncrementalPlacement
 {
@@ -30,8 +32,8 @@ internal sealed class IncrementalPlacement
     private const int ChainMax = 4;
 
     /// <summary>
-    /// Two nodes should share less than this part of their partitions. When one of them leaves, the other can take
-    /// over only the rest, and it needs some of those to reach its new share.
+    /// Two nodes should share less than this percentage of their partitions. When one of them leaves, the other can
+    /// take over only the unshared partitions, and it needs some of those to reach its new share.
     /// </summary>
     private const int SharedPercentMax = 75;
 
@@ -48,9 +50,13 @@ internal sealed class IncrementalPlacement
     private readonly SharedPartitions _shared;
     private MoveScope _scope;
 
-    /// <param name="nodes">The members (all, or those of a data centre that is planned by itself), with the states and weights that the change gives them.</param>
-    /// <param name="replicas">Per partition the indices of those that hold it, in order of preference.</param>
-    /// <param name="copies">Replicas wanted, at most as many as nodes that do not leave.</param>
+    /// <param name="nodes">
+    /// The members of the cluster, or of a separately planned data center, with their new states and weights.
+    /// </param>
+    /// <param name="replicas">The node indices of each partition's current replicas, in order of preference.</param>
+    /// <param name="copies">
+    /// The number of replicas per partition, which must not exceed the number of remaining nodes.
+    /// </param>
     public IncrementalPlacement(NodeInfo[] nodes, int[][] replicas, int copies)
     {
         _nodes = nodes;
@@ -70,8 +76,8 @@ internal sealed class IncrementalPlacement
         _shares = NodeShares.Of(nodes, replicas.Length, copies, _held);
     }
 
-    /// <summary>Per partition the indices of its nodes, in no particular order.</summary>
-    /// <param name="scope">What may move.</param>
+    /// <summary>Returns the node indices of each partition's new replicas, in no particular order.</summary>
+    /// <param name="scope">The replicas that may move for balance.</param>
     public List<int>[] Run(MoveScope scope)
     {
         for (int partition = 0; partition < _sets.Length; partition++)
@@ -113,7 +119,10 @@ internal sealed class IncrementalPlacement
             Change(partition, -1, Newcomers(set).OrderBy(node => _apartness.Penalty(set, with: node)).ThenByDescending(Lack).ThenBy(node => node).First());
     }
 
-    /// <summary>Failure domains come before shares, so this moves replicas whatever the scope.</summary>
+    /// <summary>
+    /// Separates replicas that share a rack or a data center. It ignores the scope, because failure domains take
+    /// priority over balance.
+    /// </summary>
     private void Part(int partition)
     {
         List<int> set = _sets[partition];
@@ -136,7 +145,7 @@ internal sealed class IncrementalPlacement
     private IEnumerable<int> Newcomers(List<int> set) =>
         Enumerable.Range(0, _nodes.Length).Where(node => _eligible[node] && !set.Contains(node));
 
-    /// <summary>Brings one node one replica nearer to its share; false when none can be.</summary>
+    /// <summary>Brings one node one replica closer to its share. Returns false if no such move exists.</summary>
     private bool TryEven()
     {
         int[] lacking = [.. Enumerable.Range(0, _nodes.Length)
@@ -164,8 +173,8 @@ internal sealed class IncrementalPlacement
         && _apartness.Penalty(_sets[partition], from, node) <= _apartness.Penalty(_sets[partition]);
 
     /// <summary>
-    /// Moves one replica from the fullest node. Of its partitions, it prefers those that help to even out the first
-    /// places, and then those that keep the number of peers low.
+    /// Moves one replica from the node that is furthest above its share. It prefers partitions that help to balance the
+    /// first (preferred) replicas, and then those that keep the number of peers low.
     /// </summary>
     private bool TryTakeFromFullest(int node)
     {
@@ -192,8 +201,8 @@ internal sealed class IncrementalPlacement
     }
 
     /// <summary>
-    /// Only a partition that moves can get another first node. So moving it helps if its first node is first too often,
-    /// and harms if a node that has no first place to spare has to give it up.
+    /// Rates a move's effect on the balance of first replicas, which can change only in partitions that move. Returns 1
+    /// if the current first replica is first too often, or else -1 if the move would remove that replica.
     /// </summary>
     private int FirstPlaceGain(int partition, int from)
     {
@@ -218,7 +227,10 @@ internal sealed class IncrementalPlacement
         return shared * 100 < Math.Min(_shares[node], _shares[other]) * SharedPercentMax ? shared : -shared;
     }
 
-    /// <summary>The node takes a replica from another one, which takes one from another, up to a node above its share: the shortest such chain.</summary>
+    /// <summary>
+    /// Finds and applies the shortest chain of moves in which each node takes a replica from the next, ending at a node
+    /// that is above its share.
+    /// </summary>
     private bool TryTakeByChain(int node)
     {
         var reachedBy = new Dictionary<int, (int Taker, int Partition, int Length)> { [node] = (-1, -1, 0) };
@@ -245,7 +257,9 @@ internal sealed class IncrementalPlacement
         return false;
     }
 
-    /// <summary>Each partition changes once on a chain: what was checked for its set stays true.</summary>
+    /// <summary>
+    /// Whether the chain already changes a partition. A second change would invalidate the checks of its replica set.
+    /// </summary>
     private static bool IsOnChain(Dictionary<int, (int Taker, int Partition, int Length)> reachedBy, int node, int partition)
     {
         for (int at = node; at >= 0; at = reachedBy[at].Taker)

@@ -3,36 +3,45 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Nodes among which copies are placed without a look at other nodes. With one number of copies that is the whole cluster; with a number for each data centre it is one
-/// data centre. So a data centre is planned as a cluster of its own, and nothing ever moves between two.
+/// A group of nodes whose replicas are placed independently of all other nodes. With a cluster-wide replication factor,
+/// this is the entire cluster. With a factor per data center, each data center is a separate part, so replicas never
+/// move between data centers.
 /// </summary>
 /// <param name="DataCentre">Null for the whole cluster.</param>
-/// <param name="Members">Indices of the nodes, ascending.</param>
+/// <param name="Members">The indices of the part's nodes in the cluster's node list, in ascending order.</param>
 /// <param name="Nodes">The nodes themselves.</param>
-/// <param name="Wanted">Copies asked for.</param>
-/// <param name="Copies">Copies that there are nodes for.</param>
+/// <param name="Wanted">The configured number of replicas per partition.</param>
+/// <param name="Copies">
+/// The achievable number of replicas per partition, which is limited by the number of nodes.
+/// </param>
 internal sealed record PlacementPart(string? DataCentre, int[] Members, NodeInfo[] Nodes, int Wanted, int Copies)
 {
-    /// <summary>Every node is in one part. Parts are in an order that hangs on the nodes' order only.</summary>
+    /// <summary>Splits the nodes into disjoint parts, in a deterministic order.</summary>
     public static List<PlacementPart> Of(NodeInfo[] nodes, ReplicationFactor wanted)
     {
         int[] all = [.. Enumerable.Range(0, nodes.Length)];
         if (!wanted.IsByDataCentre)
             return [Make(null, all, nodes, wanted.Total)];
-        List<PlacementPart> parts = [.. all.GroupBy(index => nodes[index].DataCentre).Select(centre => Make(centre.Key, [.. centre], nodes, wanted.In(centre.Key)))];
+        List<PlacementPart> parts =
+        [
+            .. all.GroupBy(index => nodes[index].DataCentre)
+                .Select(centre => Make(centre.Key, [.. centre], nodes, wanted.In(centre.Key)))
+        ];
         IEnumerable<DataCentreReplicas> empty = wanted.ByDataCentre.Where(centre => parts.TrueForAll(part => part.DataCentre != centre.DataCentre));
         parts.AddRange([.. empty.Select(centre => Make(centre.DataCentre, [], nodes, centre.Copies))]);
         return parts;
     }
 
-    /// <summary>Copies of each key that all parts have nodes for.</summary>
+    /// <summary>The achievable number of replicas per partition, summed over all parts.</summary>
     public static int CopiesOf(IEnumerable<PlacementPart> parts) => parts.Sum(part => part.Copies);
 
-    /// <summary>Of sets of nodes of the cluster what is in this part, by index in it.</summary>
+    /// <summary>
+    /// Restricts replica sets to this part's nodes, and converts cluster indices to indices within the part.
+    /// </summary>
     public int[][] Within(IReadOnlyList<IReadOnlyList<int>> sets) =>
         [.. sets.Select(set => set.Select(node => Array.BinarySearch(Members, node)).Where(index => index >= 0).ToArray())];
 
-    /// <summary>What the placement of this part cannot give.</summary>
+    /// <summary>Returns warnings about the requirements that this part's placement does not meet.</summary>
     public List<string> Warnings(IReadOnlyList<IReadOnlyCollection<int>> sets, int[] byWeight, int tolerance, string firstComes)
     {
         if (DataCentre is null)

@@ -2,25 +2,30 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
 
-/// <summary>What changes for one partition.</summary>
-/// <param name="Partition">Which.</param>
-/// <param name="Added">Nodes that get a replica: each of them is one copy over the network.</param>
-/// <param name="Dropped">Nodes that lose theirs.</param>
+/// <summary>The change to one partition's replica set.</summary>
+/// <param name="Partition">The partition number.</param>
+/// <param name="Added">The nodes that gain a replica, each of which requires a transfer over the network.</param>
+/// <param name="Dropped">The nodes that lose their replica.</param>
 public sealed record PartitionChange(int Partition, IReadOnlyList<ushort> Added, IReadOnlyList<ushort> Dropped);
 
-/// <summary>What a change would do, to be shown before it is run; or why it is refused.</summary>
-/// <param name="Refusal">Null, or what stands against it, in words for the operator; then nothing else is filled in.</param>
-/// <param name="First">The map to have decided first. It holds the goal of every move: <see cref="Changes.ChangeSteps"/> goes on from there.</param>
+/// <summary>The plan of a topology change, which the operator can review before it runs.</summary>
+/// <param name="Refusal">
+/// The error message if the change is refused, in which case the other members are empty. Otherwise null.
+/// </param>
+/// <param name="First">
+/// The first map to propose. It holds the target of every move, and <see cref="Changes.ChangeSteps"/> derives the later
+/// maps from it.
+/// </param>
 /// <param name="Moves">The partitions whose replicas change, in ascending order.</param>
-/// <param name="ReplicasAfter">Replicas that there will be in all.</param>
-/// <param name="Warnings">What was asked for and cannot be had, in words for the operator.</param>
+/// <param name="ReplicasAfter">The total number of replicas after the change.</param>
+/// <param name="Warnings">Messages for the operator about requirements that the plan cannot meet.</param>
 public sealed record PlacementPlan(
     string? Refusal, ClusterMap? First, IReadOnlyList<PartitionChange> Moves, int ReplicasAfter, IReadOnlyList<string> Warnings)
 {
-    /// <summary>Replicas that are copied to another node.</summary>
+    /// <summary>The number of replicas that are copied to another node.</summary>
     public int ReplicasMoved => Moves.Sum(move => move.Added.Count);
 
-    /// <summary>The part of all replicas that is copied.</summary>
+    /// <summary>The fraction of all replicas that is copied.</summary>
     public double ShareMoved => ReplicasAfter == 0 ? 0 : (double)ReplicasMoved / ReplicasAfter;
 
     /// <summary>Set only for a rebalance.</summary>

@@ -2,16 +2,18 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
 
-/// <summary>What a placement cannot give, in words for the operator.</summary>
+/// <summary>Builds the operator's warnings about requirements that a placement does not meet.</summary>
 internal static class PlacementWarnings
 {
-    /// <param name="nodes">Those that may hold replicas; others in the sets are no fault of the placement.</param>
-    /// <param name="sets">Per partition indices of nodes.</param>
-    /// <param name="copiesWanted">Replication factor.</param>
-    /// <param name="copies">What there are nodes for.</param>
-    /// <param name="byWeight">Per node the replicas that its weight asks for.</param>
-    /// <param name="tolerance">Replicas by which a node may be off its weight without a word.</param>
-    /// <param name="firstComes">Why a node may be off its weight, up to "over weights".</param>
+    /// <param name="nodes">The nodes that the sets refer to. Departing nodes do not count as available.</param>
+    /// <param name="sets">The node indices of each partition's replicas.</param>
+    /// <param name="copiesWanted">The configured replication factor.</param>
+    /// <param name="copies">The replication factor that the number of nodes allows.</param>
+    /// <param name="byWeight">The number of replicas that each node should hold, according to its weight.</param>
+    /// <param name="tolerance">
+    /// The number of replicas by which a node may deviate from that share without a warning.
+    /// </param>
+    /// <param name="firstComes">The explanation for such a deviation. The warning appends "over weights" to it.</param>
     public static List<string> Of(NodeInfo[] nodes, IReadOnlyList<IReadOnlyCollection<int>> sets, int copiesWanted, int copies, int[] byWeight,
         int tolerance, string firstComes)
     {
@@ -34,12 +36,22 @@ internal static class PlacementWarnings
         return warnings;
     }
 
-    /// <summary>With racks for all copies a rack gets one of them: its nodes divide among them what a node alone in its rack has.</summary>
+    /// <summary>
+    /// Warns about underused nodes that share a rack. With enough racks, each rack holds at most one replica of a
+    /// partition, however many nodes it has.
+    /// </summary>
     private static void WarnOfCrowdedRacks(List<string> warnings, NodeInfo[] nodes, int partitions, int copies, int[] held, int tolerance)
     {
         int[] staying = [.. Enumerable.Range(0, nodes.Length).Where(index => !nodes[index].IsGoing)];
-        int[] byWeight = Apportionment.Divide(partitions * copies, [.. staying.Select(index => (long)nodes[index].Weight)], [.. staying.Select(_ => (long)partitions)]);
-        IGrouping<string, int>[] racks = [.. Enumerable.Range(0, staying.Length).GroupBy(place => $"{nodes[staying[place]].DataCentre}/{nodes[staying[place]].Rack}")];
+        int[] byWeight = Apportionment.Divide(
+            partitions * copies,
+            [.. staying.Select(index => (long)nodes[index].Weight)],
+            [.. staying.Select(_ => (long)partitions)]);
+        IGrouping<string, int>[] racks =
+        [
+            .. Enumerable.Range(0, staying.Length)
+                .GroupBy(place => $"{nodes[staying[place]].DataCentre}/{nodes[staying[place]].Rack}")
+        ];
         foreach (IGrouping<string, int> rack in racks.Where(rack => racks.Length >= copies && rack.Count() > 1))
         {
             if (rack.Sum(place => byWeight[place] - held[staying[place]]) > (tolerance + 1) * rack.Count())

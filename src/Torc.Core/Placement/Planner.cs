@@ -6,18 +6,21 @@ namespace Torc.Core.Placement;
 public static class Planner
 {
     /// <summary>
-    /// More partitions than this are sorted by their first two replicas. Cluster clients then see one slot range for
-    /// each node, and only a few more while a node is down.
+    /// With more partitions than this, the replica sets are sorted by their first two replicas. Cluster clients then
+    /// see one slot range for each node, and only a few more while a node is down.
     /// </summary>
     private const int InterleavedPartitionsMax = 256;
 
-    /// <summary>The first map of a cluster, epoch 1.</summary>
-    /// <param name="nodes">At least one, with distinct ids, in any order.</param>
+    /// <summary>Creates the first map of a cluster, with epoch 1.</summary>
+    /// <param name="nodes">At least one node, with distinct IDs, in any order.</param>
     /// <param name="partitionCount">A power of two, at most <see cref="Slots.Count"/>.</param>
-    /// <param name="copies">Wanted; there are never more than nodes, in all or in a data centre. One of the data centres named has a node (<see cref="ReplicationFactor.FindUnknown"/>).</param>
-    /// <param name="keyspaces">Distinct ids, in any order.</param>
-    /// <param name="warnings">What was asked for and cannot be had, in words for the operator.</param>
-    /// <param name="level">What all of the nodes know.</param>
+    /// <param name="copies">
+    /// The replication factor, which is capped by the available nodes. If it lists data centers, at least one must have
+    /// a node (see <see cref="ReplicationFactor.FindUnknown"/>).
+    /// </param>
+    /// <param name="keyspaces">The database settings, with distinct IDs, in any order.</param>
+    /// <param name="warnings">Messages for the operator about requirements that the placement cannot meet.</param>
+    /// <param name="level">The cluster level that all the nodes support.</param>
     public static ClusterMap Create(IReadOnlyList<NodeInfo> nodes, int partitionCount, ReplicationFactor copies,
         IReadOnlyList<KeyspaceSettings> keyspaces, out IReadOnlyList<string> warnings, byte level = ClusterLevel.Newest)
     {
@@ -46,10 +49,12 @@ public static class Planner
         return draft.ToMap();
     }
 
-    /// <summary>Of the map with which a cluster begins, empty.</summary>
+    /// <summary>The epoch of a new, empty cluster's map.</summary>
     public const ulong FirstEpoch = 1;
 
-    /// <summary>Per partition the indices of its nodes: what each part chooses, together.</summary>
+    /// <summary>
+    /// Returns the node indices of each partition's replicas, by combining the placements of all parts.
+    /// </summary>
     internal static int[][] Choose(
         List<PlacementPart> parts, int partitionCount, byte level, out IReadOnlyList<string> warnings)
     {

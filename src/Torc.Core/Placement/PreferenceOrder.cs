@@ -3,11 +3,11 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Orders the replicas within each partition so that every node comes first as evenly as whole numbers allow: a node
-/// that holds T replicas of n copies is first floor(T/n) or ceil(T/n) times. Such an order always exists (giving each
-/// replica 1/n of a first place is a fractional flow, and flows with whole bounds have whole solutions); a greedy pass
-/// comes close and chains of swaps finish it. The second place is spread over the first's partners, because it is
-/// who takes over.
+/// Orders each partition's replicas so that the first (preferred) position is balanced: with replication factor n, a
+/// node that holds T replicas is first floor(T/n) or ceil(T/n) times. Such an order always exists, because giving each
+/// replica 1/n of the position is a fractional flow, and a flow with integer bounds has an integer solution. A greedy
+/// pass comes close, and chains of swaps finish the job. The second position is spread over the first replica's peers,
+/// because the second replica takes over when the first fails.
 /// </summary>
 /// <remarks>
 /// In a ring (<see cref="RingOrder"/>), the greedy pass prefers the node that shares the most partitions with the

@@ -4,24 +4,23 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Chooses the set of replicas of every partition, in two steps. First each node gets its number of replicas by
-/// weight (<see cref="Apportionment"/>). Then the partitions are filled one after another down the tree of data centres, racks and
-/// nodes: with L partitions to go, a domain that still has to hold T replicas takes floor(T/L) or ceil(T/L) of this
-/// one. That keeps every domain as even as whole numbers allow, and a node at 0 or 1. An <see cref="IFillOrder"/>
-/// decides which domains round up.
+/// Chooses the replica set of every partition in two steps. First, each node gets its number of replicas by weight
+/// (<see cref="Apportionment"/>). Then the partitions are assigned one by one, down the tree of data centers, racks and
+/// nodes. With L partitions left, a domain that still needs T replicas takes floor(T/L) or ceil(T/L) of the current
+/// partition's replicas. This keeps the domains balanced, and gives a node at most one replica of a partition. An
+/// <see cref="IFillOrder"/> decides which domains round up.
 /// </summary>
 /// <remarks>
-/// Weights give way to failure domains: when shares by weight would put more replicas of one partition into a rack
-/// or data centre than need be, the domains' shares are capped first. Losing a rack must not lose data because its
-/// machines are bigger. Consistent hashing with random tokens was not taken: it is uneven, and racks are an
-/// afterthought to it.
+/// Failure domains take priority over weights. A domain's share is capped if it would otherwise hold more replicas of a
+/// partition than necessary, so that losing a rack of large machines does not lose data. Consistent hashing with random
+/// tokens was rejected, because it balances poorly and does not account for racks by itself.
 /// </remarks>
 internal sealed class ReplicaPlacement
 {
     private readonly PlacementPart _part;
     private readonly int _partitions;
     private readonly int _copies;
-    private readonly FailureDomain? _root; // null: nothing is placed
+    private readonly FailureDomain? _root; // null if these nodes store no replicas
     private readonly int[] _byWeight;
     private int[][] _chosen = [];
 
@@ -35,7 +34,9 @@ internal sealed class ReplicaPlacement
         _byWeight = Apportionment.Divide(partitions * _copies, [.. part.Nodes.Select(node => (long)node.Weight)], caps);
     }
 
-    /// <summary>Per partition the indices of its nodes in the part, each once, in no particular order.</summary>
+    /// <summary>
+    /// Returns each partition's replicas as distinct indices into the part's nodes, in no particular order.
+    /// </summary>
     public int[][] Choose(byte level)
     {
         if (_root is null)
@@ -55,7 +56,7 @@ internal sealed class ReplicaPlacement
         return _chosen;
     }
 
-    /// <summary>What the plan could not give, after <see cref="Choose"/>.</summary>
+    /// <summary>Returns warnings about unmet requirements. Call it after <see cref="Choose"/>.</summary>
     public IReadOnlyList<string> Warnings() =>
         _part.Warnings(_chosen, _byWeight, tolerance: 0, "racks and data centers take priority");
 
@@ -68,7 +69,7 @@ internal sealed class ReplicaPlacement
             members.Add(domain.NodeIndex);
             return;
         }
-        List<FailureDomain> takers = new(copies); // once for each replica
+        List<FailureDomain> takers = new(copies); // a child appears once for each replica that it takes
         foreach (FailureDomain child in CollectionsMarshal.AsSpan(domain.Children))
         {
             for (int rest = child.Left; rest >= left; rest -= left)

@@ -3,8 +3,8 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// How far a set of replicas is from being spread over data centres and racks as it could be: 0 is best. A data centre should hold no more
-/// of one partition than the least number that suffices, and a rack no more than that within its data centre.
+/// Scores how well a replica set is spread over data centers and racks, where a penalty of 0 is best. No data center
+/// should hold more replicas of a partition than necessary, and the same applies to the racks within each data center.
 /// </summary>
 internal sealed class ReplicaSpread
 {
@@ -13,9 +13,9 @@ internal sealed class ReplicaSpread
     private readonly int[] _centreOf, _rackOf, _centreOfRack, _nodesPerCentre, _nodesPerRack, _perCentre, _perRack;
     private readonly int _centreCap;
 
-    /// <param name="nodes">All that may be in a set.</param>
-    /// <param name="eligible">Those that a set should have.</param>
-    /// <param name="copies">Size of a set.</param>
+    /// <param name="nodes">All nodes that can appear in a set.</param>
+    /// <param name="eligible">For each node, whether it may hold replicas.</param>
+    /// <param name="copies">The size of a replica set.</param>
     public ReplicaSpread(NodeInfo[] nodes, bool[] eligible, int copies)
     {
         string[] centres = [.. nodes.Select(node => node.DataCentre).Distinct()];
@@ -35,7 +35,9 @@ internal sealed class ReplicaSpread
         _centreCap = Cap(_nodesPerCentre, copies);
     }
 
-    /// <summary>Of a set with one member taken away and one added; -1 for none.</summary>
+    /// <summary>
+    /// Returns the penalty of a set after removing one node and adding another. Pass -1 to skip either step.
+    /// </summary>
     public int Penalty(List<int> members, int without = -1, int with = -1)
     {
         Array.Clear(_perCentre);
@@ -78,7 +80,7 @@ internal sealed class ReplicaSpread
         return cap;
     }
 
-    /// <summary>The least number for each that makes room for all copies.</summary>
+    /// <summary>Returns the smallest limit per data center that still fits all replicas.</summary>
     private static int Cap(int[] nodes, int copies)
     {
         int cap = 1;

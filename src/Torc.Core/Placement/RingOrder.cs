@@ -19,7 +19,7 @@ internal sealed class RingOrder : IFillOrder
     private readonly int[] _deferred; // by node index: the replicas that the node takes at the end
     private readonly Dictionary<FailureDomain, SortedList<int, FailureDomain>> _unfilled = []; // children by rank
 
-    /// <param name="root">The failure domains, with their full shares left.</param>
+    /// <param name="root">The tree of failure domains, before any replica has been placed.</param>
     /// <param name="copies">The number of replicas of a partition.</param>
     public RingOrder(FailureDomain root, int copies)
     {
@@ -39,7 +39,7 @@ internal sealed class RingOrder : IFillOrder
     {
         SortedList<int, FailureDomain> siblings = UnfilledOf(parent);
         if (child.Left > 0 && siblings.ContainsKey(RankOf(child)))
-            return; // no two siblings ever have the same rank, so the child's has not changed
+            return; // ranks are unique among siblings, so the child's rank has not changed
         siblings.RemoveAt(siblings.IndexOfValue(child));
         if (child.Left > 0)
             siblings.Add(RankOf(child), child);

@@ -83,7 +83,10 @@ internal sealed class RingRebalance
     private bool Fits(int node, int position) => _nodes[node].Weight == _nodes[position].Weight
         && _nodes[node].Rack == _nodes[position].Rack && _nodes[node].DataCentre == _nodes[position].DataCentre;
 
-    /// <summary>Holds for every arrangement of the ring, so a second rebalance moves nothing.</summary>
+    /// <summary>
+    /// Whether the current placement is good enough to keep. This is true for every arrangement of the ring, so a
+    /// second rebalance moves nothing.
+    /// </summary>
     private bool IsAsGoodAsRing() =>
         IsBalanced(set => set) && IsBalanced(set => set.Take(1)) && _parts.TrueForAll(IsSpread)
         && PeerCounts.Of(_current) <= PeerCounts.Of(_ring) * PeersTolerance;
@@ -99,7 +102,10 @@ internal sealed class RingRebalance
         return Array.TrueForAll(excess, replicas => Math.Abs(replicas) <= 1);
     }
 
-    /// <summary>A canceled change or a replaced node can leave too few replicas, or too many in one rack.</summary>
+    /// <summary>
+    /// Checks the replica counts and failure domains, because a canceled change or a replaced node can leave too few
+    /// replicas, or too many in one rack.
+    /// </summary>
     private bool IsSpread(PlacementPart part)
     {
         var spread = new ReplicaSpread(part.Nodes, Array.ConvertAll(part.Nodes, _ => true), part.Copies);

@@ -3,7 +3,10 @@ using System.Security.Cryptography;
 
 namespace Torc.Core.Cells.Chunks;
 
-/// <summary>Names a part by its bytes: the first half of their SHA-256, then their length as u32. Clients choose these bytes, so a weaker hash would let one part pass for another.</summary>
+/// <summary>
+/// Identifies a chunk of a large value by its content: the first half of its SHA-256 hash, followed by its length as a
+/// u32. The hash is cryptographic because clients control the content, and could otherwise craft a collision.
+/// </summary>
 public readonly record struct ChunkId(Unsigned128 Hash, int Length)
 {
     public const int Bytes = HashBytes + sizeof(int);
@@ -17,7 +20,8 @@ public readonly record struct ChunkId(Unsigned128 Hash, int Length)
         return new ChunkId(Unsigned128.ReadLittleEndian(hash), part.Length);
     }
 
-    public static ChunkId Read(ReadOnlySpan<byte> bytes) => new(Unsigned128.ReadLittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[HashBytes..]));
+    public static ChunkId Read(ReadOnlySpan<byte> bytes) =>
+        new(Unsigned128.ReadLittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[HashBytes..]));
 
     public void Write(Span<byte> to)
     {

@@ -5,15 +5,18 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Core.Cells.Chunks;
 
 /// <summary>
-/// What a value is made of that no single record holds: its content at some moment, the checkpoint, and a journal of the changes since. Both lie in parts, but for the journal's tail.
-/// A row with such a value is stored and sent as a stub:
+/// Lists the chunks of a value that is too large for one log record. The value consists of a checkpoint (its content at
+/// some point in time) and a journal of the later changes. Both are stored in chunks, except for the journal's tail,
+/// which is inline. A row with such a value is stored and sent as an encoded manifest:
 /// <code>
-///  stub      7 | summary blob | bytes of the content u32 | header of the checkpoint blob | ids of the checkpoint blob | skipped u32 | ids of the journal blob | tail
-///  paged     the same, with 0xFFFFFFFF | bytes of the content i64 | main root | side root in place of the first u32
-///  root      height u8 | id 20 | bytes i64 | elements i32 | sum u64
-///  journal   skipped bytes, which the checkpoint has | a ValuePatch as a blob for each change
+///  manifest  7 | summary blob | content length u32 | checkpoint header blob | checkpoint chunk IDs blob |
+///            skipped u32 | journal chunk IDs blob | tail
+///  paged     the same, with 0xFFFFFFFF | content length i64 | main root | side root in place of the first u32
+///  root      height u8 | ID (20 bytes) | length i64 | elements i32 | checksum u64
+///  journal   skipped bytes, which the checkpoint already includes | a ValuePatch blob for each change
 /// </code>
-/// No other row begins with 7. A stub has the version and the digest of its row, and copies may have different stubs of one row.
+/// The summary is the encoded row without its content. No other row encoding starts with 7. A manifest has the version
+/// and the digest of its row, but replicas may have different manifests for the same row.
 /// </summary>
 public sealed class ChunkManifest
 {
@@ -28,7 +31,7 @@ public sealed class ChunkManifest
     private int _tailStart;
     private long _sealedBytes;
 
-    /// <summary>What the value had in front of its content at the checkpoint.</summary>
+    /// <summary>The value's header at the time of the checkpoint.</summary>
     public byte[] Header { get; private init; } = [];
 
     public IReadOnlyList<ChunkId> Checkpoint { get; private init; } = [];
@@ -42,21 +45,21 @@ public sealed class ChunkManifest
 
     public IEnumerable<ChunkId> All => Checkpoint.Concat(_journal);
 
-    /// <summary>Bytes at the beginning of the journal that are not to be applied.</summary>
+    /// <summary>The number of leading journal bytes to skip, because the checkpoint already includes them.</summary>
     public int Skipped { get; private init; }
 
-    /// <summary>With those that are skipped.</summary>
+    /// <summary>The length of the journal, including the skipped bytes.</summary>
     public long JournalBytes => _sealedBytes + Tail.Length;
 
     public ReadOnlySpan<byte> Tail => CollectionsMarshal.AsSpan(_tail)[_tailStart..];
 
-    /// <summary>Without the summary.</summary>
+    /// <summary>The size of the encoded manifest, excluding the summary.</summary>
     public int StubBytes => FixedBytes + Header.Length + ((Checkpoint.Count + _journal.Count) * ChunkId.Bytes) + Tail.Length
         + (Trees is null ? 0 : sizeof(long) + (2 * TreeRoot.Bytes));
 
     public static bool IsStub(ReadOnlySpan<byte> row) => row is [StubMark, ..];
 
-    /// <summary>The beginning of the tail is this part from now on.</summary>
+    /// <summary>Replaces the first bytes of the journal's tail with the chunk that now stores them.</summary>
     public void Seal(ChunkId part)
     {
         _journal.Add(part);
@@ -70,19 +73,21 @@ public sealed class ChunkManifest
         _tail.Capacity = Math.Min(_tail.Capacity, 8 * (_tail.Count + part.Length));
     }
 
-    /// <summary>The same value with another checkpoint.</summary>
-    /// <param name="header">Of the value then.</param>
-    /// <param name="checkpoint">Its content then.</param>
-    /// <param name="journalBytes">That there were then.</param>
+    /// <summary>Returns a manifest of the same value with a newer checkpoint.</summary>
+    /// <param name="header">The value's header at the checkpoint.</param>
+    /// <param name="checkpoint">The chunks that hold the content at the checkpoint.</param>
+    /// <param name="journalBytes">The length of the journal at the checkpoint.</param>
     public ChunkManifest With(byte[] header, IReadOnlyList<ChunkId> checkpoint, long journalBytes)
     {
         int first = 0;
         for (; first < _journal.Count && journalBytes >= _journal[first].Length; first++)
             journalBytes -= _journal[first].Length;
-        return first < _journal.Count ? Of(header, checkpoint, (int)journalBytes, _journal[first..], Tail) : Of(header, checkpoint, 0, [], Tail[(int)journalBytes..]);
+        return first < _journal.Count
+            ? Of(header, checkpoint, (int)journalBytes, _journal[first..], Tail)
+            : Of(header, checkpoint, 0, [], Tail[(int)journalBytes..]);
     }
 
-    /// <summary>The same, with trees as the checkpoint.</summary>
+    /// <summary>Returns a manifest of the same value with paged trees as its checkpoint.</summary>
     public ChunkManifest With(byte[] header, TreeRoots trees, long journalBytes)
     {
         ChunkManifest paged = With(header, [], journalBytes);
@@ -90,7 +95,10 @@ public sealed class ChunkManifest
         return paged;
     }
 
-    /// <summary>The chunk with a byte of the journal, and the byte's offset in it. Null if it is in the tail.</summary>
+    /// <summary>
+    /// Returns the chunk that holds a journal position and the offset within it, or null if the position is in the
+    /// tail.
+    /// </summary>
     public (ChunkId Chunk, int Offset)? Locate(long position)
     {
         if (position >= _sealedBytes)
@@ -117,7 +125,7 @@ public sealed class ChunkManifest
         to.Write(Tail);
     }
 
-    /// <summary>Writes a stub with another summary.</summary>
+    /// <summary>Copies an encoded manifest, replacing its summary.</summary>
     public static void Rewrite(ByteWriter to, ReadOnlySpan<byte> stub, ReadOnlySpan<byte> summary)
     {
         to.WriteByte(StubMark);
@@ -125,7 +133,7 @@ public sealed class ChunkManifest
         to.Write(stub[(1 + sizeof(int) + SummaryOf(stub).Length)..]);
     }
 
-    /// <summary>Writes a stub as another write makes it: with its own deadline, and without names of changes.</summary>
+    /// <summary>Copies an encoded manifest with a new version and expiry time, and without request IDs.</summary>
     public static Version Renew(ByteWriter to, ReadOnlySpan<byte> stub, Version version, RowKind kind, long deadlineMs)
     {
         using var summary = new ByteWriter();
@@ -134,7 +142,9 @@ public sealed class ChunkManifest
         return version;
     }
 
-    /// <summary>Writes the stub of a string that has some bytes far behind the end of another. The zeros in between take no room.</summary>
+    /// <summary>
+    /// Writes the manifest of a string after a write far beyond its end. The zeros in the gap take no space.
+    /// </summary>
     public static void WriteExtended(ByteWriter to, in RowView row, Version version, int offset, ReadOnlySpan<byte> added)
     {
         using ByteWriter summary = new(), patch = new();
@@ -149,7 +159,7 @@ public sealed class ChunkManifest
         to.WriteBlob(patch.Written);
     }
 
-    /// <summary>Null: the bytes are no stub.</summary>
+    /// <summary>Decodes a manifest, or returns null if the bytes are malformed.</summary>
     internal static ChunkManifest? Read(ReadOnlySpan<byte> stub, out ReadOnlySpan<byte> summary, out long contentBytes)
     {
         var reader = new ByteReader(stub[1..]);

@@ -1,10 +1,11 @@
 namespace Torc.Core.Cells.Chunks;
 
 /// <summary>
-/// Cuts bytes into parts where a rolling hash of the last 64 is small (content-defined chunking with a gear hash). So what is put in or taken out changes the parts around it and no others, and two
-/// copies that cut nearly the same value get nearly the same parts.
+/// Content-defined chunking: splits bytes wherever a rolling (gear) hash of the last 64 bytes is below a threshold. An
+/// insertion or deletion therefore changes only the nearby chunks, and replicas with similar values share most of their
+/// chunks.
 /// </summary>
-/// <param name="meanBytes">Of a part, about. One has at least half as many, unless it is the last.</param>
+/// <param name="meanBytes">The approximate mean chunk size. Every chunk but the last is at least half as large.</param>
 public readonly struct Chunker(int meanBytes)
 {
     private const int WindowBytes = 64;
@@ -13,7 +14,7 @@ public readonly struct Chunker(int meanBytes)
 
     public int BytesMax => 2 * meanBytes;
 
-    /// <summary>The first part of some bytes. Give at least <see cref="BytesMax"/>, or all that there are.</summary>
+    /// <summary>Returns the first chunk. Pass at least <see cref="BytesMax"/> bytes, or all remaining bytes.</summary>
     public ReadOnlySpan<byte> First(ReadOnlySpan<byte> bytes)
     {
         int least = meanBytes / 2, end = Math.Min(bytes.Length, BytesMax);
@@ -27,7 +28,9 @@ public readonly struct Chunker(int meanBytes)
         return bytes[..end];
     }
 
-    /// <summary>All parts of bytes that lie in pieces. Each is valid until the next is asked for.</summary>
+    /// <summary>
+    /// Splits the concatenation of the pieces into chunks. Each chunk is valid only until the next is requested.
+    /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> All(IEnumerable<ReadOnlyMemory<byte>> pieces)
     {
         byte[] room = new byte[BytesMax];

@@ -5,12 +5,15 @@ using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Chunks;
 
-/// <summary>Makes the content of a row out of the bytes of its <see cref="ChunkManifest"/>. <see cref="Take"/> touches nothing of the row, so any one thread may call it while the row is changed.</summary>
+/// <summary>
+/// Rebuilds a row's content from the chunks in its <see cref="ChunkManifest"/>. <see cref="Take"/> does not access the
+/// row, so a single background thread may call it while the row is being modified.
+/// </summary>
 public sealed class RowLoader
 {
     private readonly LargeRow _row;
     private LargeContent _content;
-    private readonly List<byte> _begun = []; // an element, a block or a change that goes on in the next part
+    private readonly List<byte> _begun = []; // an element, block or patch that continues in the next chunk
     private readonly long _checkpointBytes, _journalStart;
     private bool _hasFailed;
 
@@ -27,16 +30,17 @@ public sealed class RowLoader
         };
     }
 
-    /// <summary>Of checkpoint and journal.</summary>
+    /// <summary>The number of checkpoint and journal bytes consumed so far.</summary>
     public long TakenBytes { get; private set; }
 
     /// <summary>
-    /// The journal still has the change that orders the row by name, which takes long. Ask on the row's thread.
+    /// Whether the rest of the journal contains the change that sorts the row by name, which is slow to apply. Read
+    /// this only on the thread that owns the row.
     /// </summary>
     public bool HasToSort =>
         _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
 
-    /// <summary>The next part, or bytes of the tail.</summary>
+    /// <summary>Consumes the next chunk, or bytes of the journal's tail.</summary>
     public void Take(ReadOnlySpan<byte> bytes)
     {
         bool isOfCheckpoint = TakenBytes < _checkpointBytes;
@@ -46,7 +50,10 @@ public sealed class RowLoader
         _begun.RemoveRange(0, isOfCheckpoint ? _content.Append(begun, isLast: TakenBytes == _checkpointBytes) : Replay(begun));
     }
 
-    /// <summary>All parts are taken: takes what is left of the tail, and gives the row its content. False: that is not what the row tells of.</summary>
+    /// <summary>
+    /// Call after the last chunk. Consumes the rest of the journal's tail and installs the content in the row. Returns
+    /// false if the content is corrupt or does not match the row's length and element count.
+    /// </summary>
     public bool TryEnd()
     {
         ChunkManifest parts = _row.Parts!;
@@ -57,11 +64,13 @@ public sealed class RowLoader
         return true;
     }
 
-    /// <returns>Bytes of the changes that were whole.</returns>
+    /// <returns>The number of bytes consumed, which excludes an incomplete patch at the end.</returns>
     private int Replay(ReadOnlySpan<byte> journal)
     {
         var changes = new ByteReader(journal);
-        while (!_hasFailed && changes.Remaining >= sizeof(int) && BinaryPrimitives.ReadUInt32LittleEndian(journal[^changes.Remaining..]) <= changes.Remaining - sizeof(int))
+        while (!_hasFailed && changes.Remaining >= sizeof(int)
+            && BinaryPrimitives.ReadUInt32LittleEndian(journal[^changes.Remaining..])
+                <= changes.Remaining - sizeof(int))
             _hasFailed = !TryApply(new ValuePatch(changes.ReadBlob()));
         return _hasFailed ? journal.Length : journal.Length - changes.Remaining;
     }

@@ -1,8 +1,9 @@
-// The numbers of INCRBYFLOAT: x87 extended precision, which is what `long double` means to Redis on the machines it is measured on.
+// The arithmetic of INCRBYFLOAT: x87 extended precision, which is Redis's `long double` on x86-64.
 //
-// Redis parses with strtold, adds, prints with "%.17Lf" and cuts trailing zeros. Clients compare those texts, and .NET has no such
-// type, so it is computed here with integers: a value is mantissa * 2^exponent with at most 64 significant bits, rounded half to even
-// after each step. Not fast, but exact, and INCRBYFLOAT is no hot path. Subnormals are not told apart: they print as 0.
+// Redis parses with strtold, adds, prints with "%.17Lf" and trims trailing zeros. Clients compare the resulting text,
+// and .NET has no such type, so it is emulated with integers: a value is mantissa * 2^exponent with at most 64
+// significant bits, rounded half to even after each step. This is slow but exact, and INCRBYFLOAT is not a hot path.
+// Subnormals get no special handling, because they print as 0.
 
 using System.Numerics;
 using System.Text;
@@ -14,10 +15,10 @@ public readonly struct ExtendedFloat
     private const int MantissaBits = 64;
     private const int FractionDigits = 17;
 
-    /// <summary>Redis' own bound for the text of a long double.</summary>
+    /// <summary>Redis's limit on the length of a long double as text.</summary>
     private const int TextBytesMax = 5 * 1024;
 
-    /// <summary>The greatest value is below 2^16384; the smallest that counts is above 10^-5000.</summary>
+    /// <summary>Finite values are below 2^16384. The smallest positive long double is above 10^-5000.</summary>
     private const int ExponentMax = 16_384;
 
     private const int DecimalExponentMax = 12_000;
@@ -49,7 +50,7 @@ public readonly struct ExtendedFloat
 
     public static ExtendedFloat operator +(ExtendedFloat left, ExtendedFloat right)
     {
-        // An infinity stays one, and opposite ones make no number: neither is finite, and that is all that is asked of them.
+        // The true result is infinity or NaN. Callers only check that it is not finite, so +infinity represents both.
         if (!left.IsFinite || !right.IsFinite)
             return new ExtendedFloat(0, 0, 1);
         int exponent = Math.Min(left._exponent, right._exponent);
@@ -57,7 +58,10 @@ public readonly struct ExtendedFloat
         return Round(sum, BigInteger.One, exponent);
     }
 
-    /// <summary>Digits with an optional sign, point and exponent, or an infinity; nothing around them.</summary>
+    /// <summary>
+    /// Parses a decimal number with an optional sign, point and exponent, or an infinity. Surrounding whitespace is not
+    /// allowed.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out ExtendedFloat value)
     {
         value = default;
@@ -77,7 +81,7 @@ public readonly struct ExtendedFloat
             number = -number;
         if (number.IsZero)
             return true;
-        // Out of range is no valid number, too small as well as too great: strtold's ERANGE.
+        // Reject both overflow and underflow, for which strtold reports ERANGE.
         if (Math.Abs(scale) > DecimalExponentMax)
             return false;
         if (scale >= 0)
@@ -87,7 +91,7 @@ public readonly struct ExtendedFloat
         return value.IsFinite;
     }
 
-    /// <summary>Appends the value with up to 17 digits behind the point and no trailing zeros.</summary>
+    /// <summary>Appends the value with up to 17 decimal places and no trailing zeros.</summary>
     public void Format(ByteWriter to)
     {
         Check.That(IsFinite);
@@ -140,13 +144,14 @@ public readonly struct ExtendedFloat
         return true;
     }
 
-    /// <summary>numerator / denominator * 2^exponent, rounded to the bits that a mantissa has.</summary>
+    /// <summary>Returns numerator / denominator * 2^exponent, rounded to a 64-bit mantissa.</summary>
     private static ExtendedFloat Round(BigInteger numerator, BigInteger denominator, int exponent)
     {
         if (numerator.IsZero)
             return default;
         BigInteger magnitude = BigInteger.Abs(numerator);
-        // Dropping this many bits leaves a quotient of 64 or 65 bits; rounding up may make it 2^64, which needs one bit only.
+        // Dropping this many bits leaves a quotient of 64 or 65 bits. Rounding up may yield 2^64, which is still
+        // representable because it has only one significant bit.
         int dropped = (int)(magnitude.GetBitLength() - denominator.GetBitLength()) - MantissaBits;
         if (Shift(magnitude, -dropped) / Shift(denominator, dropped) >= BigInteger.One << MantissaBits)
             dropped++;
@@ -157,7 +162,7 @@ public readonly struct ExtendedFloat
         return new ExtendedFloat(numerator.Sign * mantissa, exponent);
     }
 
-    /// <summary>value * 2^bits for positive bits, else the value as it is.</summary>
+    /// <summary>Returns value * 2^bits if bits is positive, and otherwise the unchanged value.</summary>
     private static BigInteger Shift(BigInteger value, int bits) => bits > 0 ? value << bits : value;
 
     private static BigInteger DivideHalfToEven(BigInteger numerator, BigInteger denominator)

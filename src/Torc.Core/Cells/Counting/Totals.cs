@@ -1,12 +1,16 @@
-// Numbers that several coordinators count at once, without asking each other: data centres that are written at their own levels.
+// Counters that several coordinators increment independently, which happens when data centers write at local
+// consistency levels.
 //
-// Each coordinator has a cell of its own in the key's row, with the total of its increments. Nobody else writes that cell, so merging takes the latest of each, and none is lost. The
-// number is the row's value and all totals together. A run of a node that has ended leaves its cell as it is: the next run has another name.
+// Each coordinator (actor) keeps the total of its increments in its own cell, a separately versioned part of the key's
+// row. No other node writes that cell, so a merge takes the latest version of each cell and loses no increment. The
+// counter is the row's value plus all totals. A restarted node has a new actor ID, so its old cell never changes again.
 //
-//   cell of kind Counter  | sub-key: actor u64 | value: began u64, total as text |
+//   cell of kind Counter  | sub-key: actor u64 | value: start timestamp u64, total as text |
 //
-// A new base (SET, DEL) takes away all that its writer knew of. A coordinator that had not heard of it may have added to its total meanwhile, with what the base replaced in it. So a total
-// counts only while it began above the base. What is added elsewhere before a SET or DEL arrives goes with what was there before it.
+// SET and DEL give the row a new base version, which discards everything older. A coordinator that has not yet seen the
+// new base may keep adding to a total that still includes discarded increments. A total therefore counts only if it was
+// started after the base. As a result, increments that a coordinator adds to an older total before the SET or DEL
+// reaches it are discarded with that total.
 
 using System.Buffers.Binary;
 using System.Globalization;
@@ -14,25 +18,28 @@ using System.Text;
 
 namespace Torc.Core.Cells.Counting;
 
-/// <summary>Reads and writes the totals in a row of a string.</summary>
+/// <summary>Reads and writes the per-coordinator totals in a string's row.</summary>
 public static class Totals
 {
     private const int ActorBytes = sizeof(ulong), BeganBytes = sizeof(ulong);
     private const int IntegerBytesMax = 30;
 
-    /// <summary>Adds to what a coordinator has counted. Other coordinators' totals stay as they are, and so does the expiry.</summary>
-    /// <param name="to">Gets the delta.</param>
-    /// <param name="stamp">Of the change: its actor is the coordinator.</param>
-    /// <param name="row">That was read.</param>
-    /// <param name="isLive">Else the number begins at 0.</param>
-    /// <param name="above">Stamp that a new number begins at or above: what is older and not held was deleted.</param>
-    /// <param name="increment">A number as text.</param>
+    /// <summary>Adds to a coordinator's total, leaving the other totals and the expiry unchanged.</summary>
+    /// <param name="to">Receives the delta (a partial row).</param>
+    /// <param name="stamp">The version of the write. Its actor is the coordinator.</param>
+    /// <param name="row">The current row.</param>
+    /// <param name="isLive">Whether the key exists. If not, the counter starts at 0.</param>
+    /// <param name="above">
+    /// The minimum base timestamp of a new counter. Older data that is missing from the row was deleted.
+    /// </param>
+    /// <param name="increment">The increment as decimal text.</param>
     public static Version Add(ByteWriter to, Version stamp, in RowView row, bool isLive, ulong above, ReadOnlySpan<byte> increment)
     {
         var head = new RowHead(stamp, isLive ? row.BaseVersion : BeginAbove(row, above, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
         RowCodec.WriteHead(to, head, isShort: false);
-        bool hasLineage = Lineage.IsIn(row); // it must arrive with the base, which may win a conflict
+        // The row's version vector must travel with the base, because the base may win a conflict.
+        bool hasLineage = Lineage.IsIn(row);
         Varint.Write(to, hasLineage ? 3UL : 2UL);
         if (hasLineage)
             RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, head.Base, false, row.Changes));
@@ -73,7 +80,10 @@ public static class Totals
         return false;
     }
 
-    /// <summary>The value and all totals that count with it. What two data centres carried beyond the range of a number stays at its end.</summary>
+    /// <summary>
+    /// Returns the value plus all valid totals. If concurrent increments have overflowed a 64-bit integer, the result
+    /// is clamped.
+    /// </summary>
     internal static ReadOnlySpan<byte> AddAll(scoped in RowView row, ReadOnlySpan<byte> value)
     {
         Version baseVersion = row.BaseVersion;
@@ -82,10 +92,15 @@ public static class Totals
             if (IsCounted(cell, baseVersion))
                 value = Sum(value, cell.Value[BeganBytes..]);
         }
-        return TryInteger(value, out Int128 number) && (number > long.MaxValue || number < long.MinValue) ? Text(number > 0 ? long.MaxValue : long.MinValue) : value;
+        return TryInteger(value, out Int128 number) && (number > long.MaxValue || number < long.MinValue)
+            ? Text(number > 0 ? long.MaxValue : long.MinValue)
+            : value;
     }
 
-    /// <summary>What an expired number had, and what others added to it before it expired, is not part of the next one.</summary>
+    /// <summary>
+    /// Chooses the base version of a new counter. It is above the old counter's expiry time, so that increments made
+    /// elsewhere before that time do not carry over.
+    /// </summary>
     private static Version BeginAbove(in RowView row, ulong above, Version stamp)
     {
         Version known = Version.Max(row.MaxVersion, new Version(above, 0));
@@ -93,21 +108,30 @@ public static class Totals
         return (expired < stamp ? Version.Max(known, expired) : known).Next;
     }
 
-    /// <summary>A row that was copied without its values has cells without totals.</summary>
+    /// <summary>
+    /// Whether a cell holds a total that was started after the base. The length check is needed because a row that was
+    /// copied without its values has empty cells.
+    /// </summary>
     public static bool IsCounted(in RowCell cell, Version baseVersion) =>
-        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > BeganBytes && new Version(BeganAt(cell), ActorOf(cell)) > baseVersion;
+        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > BeganBytes
+            && new Version(BeganAt(cell), ActorOf(cell)) > baseVersion;
 
     private static ulong ActorOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.SubKey);
 
     private static ulong BeganAt(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.Value);
 
-    /// <summary>The sum of two numbers. A text that is none stays: another data centre has put it in the number's place.</summary>
+    /// <summary>
+    /// Adds two numbers. Returns the left operand unchanged if it is not numeric, which happens when another data
+    /// center has replaced the counter with other text.
+    /// </summary>
     private static ReadOnlySpan<byte> Sum(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
-        // Part of the totals may be out of range when the number is not.
+        // Use 128 bits, because a partial sum may overflow even if the final sum does not.
         if (TryInteger(left, out Int128 number) && TryInteger(right, out Int128 other))
             return Text(number + other);
-        if (!ExtendedFloat.TryParse(left, out ExtendedFloat first) || !ExtendedFloat.TryParse(right, out ExtendedFloat second) || (first + second) is not { IsFinite: true } sum)
+        if (!ExtendedFloat.TryParse(left, out ExtendedFloat first)
+            || !ExtendedFloat.TryParse(right, out ExtendedFloat second)
+            || (first + second) is not { IsFinite: true } sum)
             return left;
         using var written = new ByteWriter();
         sum.Format(written);

@@ -21,9 +21,9 @@ internal abstract class BlockContent : LargeContent
     /// Measures some of the first blocks without reading them, but never the last block. Only a paged stream can do
     /// that, and it stops within one leaf of the limits. The stream must have a block.
     /// </summary>
-    /// <param name="before">All IDs in those blocks are lower.</param>
-    /// <param name="entriesMax">The most entries that they may have.</param>
-    /// <param name="allEntries">The entries of the whole stream.</param>
+    /// <param name="before">The measured blocks contain only IDs below this one.</param>
+    /// <param name="entriesMax">The maximum number of entries in the measured blocks.</param>
+    /// <param name="allEntries">The number of entries in the entire stream.</param>
     public virtual (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
         default;
 }

@@ -2,29 +2,34 @@ using System.Runtime.Intrinsics;
 
 namespace Torc.Core.Cells.Large;
 
-/// <summary>Parts of a <see cref="PageTree"/> in their order, with what is in each: so that a search looks at a few lines of memory here, and not into the parts.</summary>
+/// <summary>
+/// An interior node of a <see cref="PageTree"/>. It keeps each child's size and first score in arrays, so that a search
+/// reads a few cache lines instead of visiting the children.
+/// </summary>
 internal sealed class Branch : TreePart
 {
     public const int PartsMax = 64;
 
     public TreePart[] Parts { get; } = new TreePart[PartsMax];
 
-    /// <summary>Elements in each part.</summary>
+    /// <summary>The number of elements under each child.</summary>
     public int[] Counts { get; } = new int[PartsMax];
 
-    /// <summary>Bytes in each part.</summary>
+    /// <summary>The number of bytes under each child.</summary>
     public int[] Lengths { get; } = new int[PartsMax];
 
-    /// <summary>The first score in each part, of a sorted set.</summary>
+    /// <summary>For a sorted set, the first score under each child.</summary>
     public double[] Scores { get; } = new double[PartsMax];
 
     public int Size { get; private set; }
 
     public bool IsFull => Size == PartsMax;
 
-    /// <summary>Finds the part that has an element or a byte, whose position becomes relative to that part.</summary>
+    /// <summary>
+    /// Finds the child that contains an element or a byte, and makes the position relative to that child.
+    /// </summary>
     /// <param name="numbers">The <see cref="Counts"/> or the <see cref="Lengths"/>.</param>
-    /// <param name="size">The number of parts. A position beyond all of them counts for the last.</param>
+    /// <param name="size">The number of children. A position beyond the end maps to the last child.</param>
     /// <param name="position">The element's rank, or the byte's offset.</param>
     public static int IndexOf(int[] numbers, int size, ref int position)
     {
@@ -42,7 +47,9 @@ internal sealed class Branch : TreePart
         return index;
     }
 
-    /// <summary>Begins to load what is needed to find the position of a part, and to descend to it.</summary>
+    /// <summary>
+    /// Prefetches the array entries that are needed to compute a child's position and to descend to it.
+    /// </summary>
     public void PrefetchUpTo(int part)
     {
         int bytes = ObjectBytes + (part * sizeof(int));
@@ -76,7 +83,7 @@ internal sealed class Branch : TreePart
         Number(at);
     }
 
-    /// <summary>Moves the parts from a place on to an empty branch.</summary>
+    /// <summary>Moves the children from an index onward to an empty branch.</summary>
     public void MoveTo(Branch other, int from)
     {
         int moved = Size - from;
@@ -92,7 +99,7 @@ internal sealed class Branch : TreePart
         other.Number(0);
     }
 
-    /// <summary>The sum of the first numbers.</summary>
+    /// <summary>Returns the sum of the first <paramref name="count"/> numbers.</summary>
     public static int Sum(int[] numbers, int count)
     {
         Vector256<int> sums = Vector256<int>.Zero;

@@ -1,6 +1,9 @@
 namespace Torc.Core.Cells.Large;
 
-/// <summary>The latest differences of a <see cref="LargeRow"/>, from which a copy of the row can catch up.</summary>
+/// <summary>
+/// A bounded log of the latest differences (binary diffs) of a <see cref="LargeRow"/>, from which a cached copy of the
+/// row can catch up. It is unrelated to the change feeds that users create.
+/// </summary>
 /// <param name="id">Distinguishes the feed from all others, including earlier feeds of the same key.</param>
 /// <param name="bytesMax">Older differences are dropped beyond this size.</param>
 public sealed class ChangeFeed(Version id, int bytesMax)

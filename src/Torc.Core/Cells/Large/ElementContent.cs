@@ -3,7 +3,7 @@ namespace Torc.Core.Cells.Large;
 /// <summary>An element of a large collection. It is valid until the collection changes.</summary>
 /// <param name="packed">The element's bytes.</param>
 /// <param name="place">Identifies the element: see <see cref="ElementContent.OffsetOfPlace"/>.</param>
-/// <param name="rank">Known only in a paged collection.</param>
+/// <param name="rank">The element's rank, which is set only in a paged collection.</param>
 internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long place, int rank = 0)
 {
     public ReadOnlySpan<byte> Packed { get; } = packed;
@@ -31,15 +31,19 @@ internal abstract class ElementContent : LargeContent
 
     public abstract long OffsetOfPlace(long place);
 
-    /// <summary>The bytes before the element with a rank, which may be the number of elements.</summary>
+    /// <summary>
+    /// Returns the byte offset of the element with a rank. A rank equal to the count gives the total length.
+    /// </summary>
     public long OffsetOf(int rank) => rank == 0 ? 0 : rank == Count ? Length : OffsetOfPlace(Find(rank).Place);
 
     /// <summary>
-    /// The number and the bytes of the elements before a new one, in a sorted set or in a collection that is ordered by
-    /// name.
+    /// Returns the rank and the byte offset at which a new element belongs, in a sorted set or in a collection that is
+    /// ordered by name.
     /// </summary>
     public abstract (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name);
 
-    /// <summary>Packs about so many elements from a cursor on, and returns the next cursor, or 0 at the end.</summary>
+    /// <summary>
+    /// Packs about <paramref name="wanted"/> elements, starting at a cursor. Returns the next cursor, or 0 at the end.
+    /// </summary>
     public abstract ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count);
 }

@@ -13,10 +13,10 @@ internal abstract class LargeContent
 
     public abstract long Length { get; }
 
-    /// <summary>An estimate, without the nodes of a paged value.</summary>
+    /// <summary>The estimated memory use, excluding the tree nodes of a paged value.</summary>
     public abstract long MemoryBytes { get; }
 
-    /// <summary>A checksum that is the same for every form of the same content.</summary>
+    /// <summary>A checksum of the content that does not depend on how it is stored.</summary>
     public abstract ulong Sum { get; }
 
     /// <summary>The number of open <see cref="ContentSnapshot"/>s.</summary>
@@ -34,10 +34,10 @@ internal abstract class LargeContent
     }
 
     /// <summary>
-    /// Takes the next bytes during a load, and returns how many it took. The rest must be given again.
+    /// Appends bytes during a load, and returns how many were consumed. The caller must pass the rest again.
     /// </summary>
-    /// <param name="bytes">They may end in the middle of an element.</param>
-    /// <param name="isLast">No more follow.</param>
+    /// <param name="bytes">The next bytes, which may end in the middle of an element.</param>
+    /// <param name="isLast">Whether these are the final bytes.</param>
     public virtual int Append(ReadOnlySpan<byte> bytes, bool isLast) => throw NotInMemory();
 
     /// <summary>Returns all bytes, in pieces that are copied on write while there are snapshots.</summary>

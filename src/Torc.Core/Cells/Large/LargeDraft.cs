@@ -4,12 +4,13 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// Several changes of a large row that do not count yet. Each is made on the row itself when somebody looks at it next, and <see cref="End"/> takes all back. Nobody else may look at the row in between.
+/// A transaction's uncommitted changes to a large row. Each change is applied to the row itself on the next read, and
+/// <see cref="End"/> rolls them all back. No other code may read the row until then.
 /// </summary>
 public sealed class LargeDraft(LargeRow row)
 {
-    /// <summary>A place where the draft differs from the row as it was.</summary>
-    /// <remarks>Every change searches the runs, so they lie side by side, with all that the search needs.</remarks>
+    /// <summary>A byte range in which the draft differs from the original row.</summary>
+    /// <remarks>This is a struct that caches the added length, because every change scans the list of runs.</remarks>
     private struct Run(long offset)
     {
         public long Offset = offset;
@@ -20,17 +21,19 @@ public sealed class LargeDraft(LargeRow row)
 
     private readonly List<Run> _runs = [];
     private readonly Stack<(long Offset, long Added, Range Removed)> _made = [];
-    private readonly List<byte> _removed = []; // the bytes that the ranges of _made refer to
-    private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // of the change that was taken last
+    private readonly List<byte> _removed = []; // the bytes that the ranges of _undoLog refer to
+    private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // the latest edit, not yet applied
     private readonly List<byte> _added = []; // the bytes that the ranges of _pending refer to
     private bool _hasPending;
     private Action? _undoPaged;
-    private QueueRun? _queueRun; // follows the pending change
+    private QueueRun? _queueRun; // list pushes or pops that come after the pending edit
     private byte[] _summary = row.Summary.ToArray();
     private byte[]? _firstSummary;
-    private byte[] _spareSummary = []; // the one before Summary, which the row uses until the next change is made
+    private byte[] _spareSummary = []; // the previous summary, which the row uses until the next edit is applied
 
-    /// <summary>Of the row with all changes. Later changes reuse the array.</summary>
+    /// <summary>
+    /// The row's summary (the encoded row without its content) after all changes. Later changes reuse the array.
+    /// </summary>
     public byte[] Summary
     {
         get
@@ -69,7 +72,7 @@ public sealed class LargeDraft(LargeRow row)
         return _queueRun = isList ? new QueueRun(row, version, view.DeadlineMs, atHead, pops) : null;
     }
 
-    /// <summary>One more change, of what <see cref="View"/> gave last.</summary>
+    /// <summary>Adds an edit, which must be based on the latest result of <see cref="View"/>.</summary>
     public void Take(LargeEdit edit)
     {
         Check.That(!_hasPending && _queueRun is null && edit.Row == row);
@@ -98,7 +101,7 @@ public sealed class LargeDraft(LargeRow row)
         patch.Header().Write(LargeRow.HeaderIn(_summary));
     }
 
-    /// <summary>The row is as it was.</summary>
+    /// <summary>Restores the row to its original state.</summary>
     public void End()
     {
         _undoPaged?.Invoke();
@@ -178,11 +181,12 @@ public sealed class LargeDraft(LargeRow row)
         _made.Push((offset, added, saved));
     }
 
-    /// <param name="offset">In the row with all that was noted before.</param>
-    /// <param name="removed">Bytes that go.</param>
-    /// <param name="added">That come.</param>
-    /// <param name="next">The runs before it lie in front of the offset.</param>
-    /// <param name="gained">By those.</param>
+    /// <summary>Merges one replacement into the sorted list of runs.</summary>
+    /// <param name="offset">The offset in the row with all earlier replacements applied.</param>
+    /// <param name="removed">The number of bytes to remove.</param>
+    /// <param name="added">The bytes to insert.</param>
+    /// <param name="next">The index at which to resume the search. All earlier runs end before the offset.</param>
+    /// <param name="gained">The net number of bytes that those earlier runs add.</param>
     private void Note(long offset, long removed, ReadOnlySpan<byte> added, ref int next, ref long gained)
     {
         Skip(offset, ref next, ref gained);
@@ -216,7 +220,7 @@ public sealed class LargeDraft(LargeRow row)
         run.AddedCount = run.Added.Count;
     }
 
-    /// <summary>Passes the runs that end before the offset.</summary>
+    /// <summary>Skips the runs that end before the offset.</summary>
     private void Skip(long offset, ref int next, ref long gained)
     {
         ReadOnlySpan<Run> runs = CollectionsMarshal.AsSpan(_runs);

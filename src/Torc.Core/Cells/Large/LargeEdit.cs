@@ -4,8 +4,9 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// A change of a <see cref="LargeRow"/> that is not made yet: elements, or bytes, that take the place of others, and what is to stand in front of them. It is written as the <see cref="Difference"/> of the two rows,
-/// which the log and other copies get.
+/// A pending change to a <see cref="LargeRow"/>: byte ranges to replace in its content, and its new summary (the
+/// encoded row without its content). The log and the other replicas receive the edit as a <see cref="Difference"/>,
+/// which is a list of pieces that each copy a range of the old row and then add new bytes.
 /// </summary>
 public sealed class LargeEdit : LargeValue
 {
@@ -13,13 +14,16 @@ public sealed class LargeEdit : LargeValue
     private const int PieceBytesMax = (2 * WideNumber.BytesMax) + sizeof(int);
     private const int KeptBytesMax = 16 * 1024;
 
-    /// <summary>A longer summary names changes under way, and most of them are in the one before.</summary>
+    /// <summary>
+    /// A longer summary is diffed instead of copied, because it holds request IDs, most of which are also in the
+    /// previous summary.
+    /// </summary>
     private const int ShortSummaryBytes = 64;
 
     private readonly LargeRow _row;
     private readonly ByteWriter _pieces = new(0), _summary = new(0), _difference = new(0), _all = new(0);
     private long _end, _length;
-    private int _addedAt, _count; // where the bytes of the last piece begin, or -1
+    private int _addedAt, _count; // _addedAt: the offset of the last piece's new bytes in _pieces, or -1
 
     internal LargeEdit(LargeRow row) => _row = row;
 
@@ -30,10 +34,10 @@ public sealed class LargeEdit : LargeValue
     /// <summary>Whether the elements take more bytes after the edit.</summary>
     public bool Grows => _length > _row.Content.Length;
 
-    /// <summary>The number of separate places that it changes.</summary>
+    /// <summary>The number of separate ranges that the edit changes.</summary>
     public int Splices { get; private set; }
 
-    /// <summary>Of which it is a change.</summary>
+    /// <summary>The row that the edit applies to.</summary>
     public LargeRow Row => _row;
 
     public override ChunkManifest? Parts => _row.Parts;
@@ -48,7 +52,7 @@ public sealed class LargeEdit : LargeValue
         }
     }
 
-    /// <summary>From the row as it is to the one that it will be.</summary>
+    /// <summary>The binary diff from the current row to the edited row.</summary>
     public ReadOnlySpan<byte> Difference
     {
         get
@@ -64,12 +68,14 @@ public sealed class LargeEdit : LargeValue
         }
     }
 
-    /// <summary>Whether the <see cref="Difference"/> has at most so many bytes. This rarely has to encode it.</summary>
+    /// <summary>
+    /// Whether the <see cref="Difference"/> fits in the given size. An upper bound usually avoids encoding it.
+    /// </summary>
     public bool IsAtMost(int bytes) =>
         (_difference.Length == 0 && HeaderBytes + (2 * PieceBytesMax) + _summary.Length + _pieces.Length <= bytes)
         || Difference.Length <= bytes;
 
-    /// <summary>The summary of the row that it makes.</summary>
+    /// <summary>The summary of the edited row.</summary>
     internal ReadOnlySpan<byte> Summary => _summary.Written;
 
     /// <summary>
@@ -86,10 +92,10 @@ public sealed class LargeEdit : LargeValue
         return isThere;
     }
 
-    /// <summary>Elements take the place of others, behind those that were replaced before.</summary>
-    /// <param name="offset">In the row as it is.</param>
-    /// <param name="removed">Bytes of elements that go.</param>
-    /// <param name="added">Packed elements that come.</param>
+    /// <summary>Replaces a range of the content. Ranges must be replaced in ascending order.</summary>
+    /// <param name="offset">The offset in the unedited content.</param>
+    /// <param name="removed">The number of bytes to remove.</param>
+    /// <param name="added">The packed elements to insert.</param>
     internal void Replace(long offset, long removed, ReadOnlySpan<byte> added)
     {
         Check.That(offset >= _end);
@@ -112,7 +118,7 @@ public sealed class LargeEdit : LargeValue
     /// <summary>Like <see cref="Replace"/>, for an element of a list that is not packed yet.</summary>
     internal void InsertElement(long offset, ReadOnlySpan<byte> element)
     {
-        ElementWriter.Bytes(_difference, element); // unused until the edit has ended
+        ElementWriter.Bytes(_difference, element); // _difference is free as scratch space until the edit ends
         Replace(offset, 0, _difference.Written);
         _difference.Clear();
     }
@@ -127,10 +133,10 @@ public sealed class LargeEdit : LargeValue
         Splices = 0;
     }
 
-    /// <summary>The row that it makes.</summary>
-    /// <param name="version">Of the change.</param>
-    /// <param name="deadlineMs">Of the key; 0: none.</param>
-    /// <param name="count">Elements that there are then.</param>
+    /// <summary>Finishes the edit by writing the new summary.</summary>
+    /// <param name="version">The version of the write.</param>
+    /// <param name="deadlineMs">The key's expiry time, or 0 for none.</param>
+    /// <param name="count">The number of elements after the edit.</param>
     internal void End(Version version, long deadlineMs, int count)
     {
         _count = count;
@@ -141,17 +147,17 @@ public sealed class LargeEdit : LargeValue
             ElementWriter.Header(_summary, count);
     }
 
-    /// <summary>The same, with the header of its value.</summary>
+    /// <summary>Finishes the edit by writing a new summary with the given value header.</summary>
     internal void End(Version version, long deadlineMs, ReadOnlySpan<byte> header)
     {
         _count = LargeRow.CountOf(_row.Content.Kind, header);
         RowWriter.Value(_summary, version, _row.Content.Kind, header, deadlineMs);
     }
 
-    /// <summary>The row that it makes.</summary>
+    /// <summary>Returns a view of the edited row.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary.Written, this);
 
-    /// <summary>The same row, naming changes (<see cref="RowChanges"/>).</summary>
+    /// <summary>Adds request IDs (<see cref="RowChanges"/>) to the edited row, and returns a view of it.</summary>
     public void NameChanges(Version version, ReadOnlySpan<byte> changes, out RowView row)
     {
         View(version, out RowView before);
@@ -164,7 +170,7 @@ public sealed class LargeEdit : LargeValue
         View(version, out row);
     }
 
-    /// <summary>Becomes a change that another copy has made.</summary>
+    /// <summary>Initializes the edit from a difference that another replica has sent.</summary>
     internal void Take(
         Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView made)
     {
@@ -185,7 +191,9 @@ public sealed class LargeEdit : LargeValue
         _row.WriteForJournal(Difference, stub);
     }
 
-    /// <summary>The length of the new row, and what makes its summary.</summary>
+    /// <summary>
+    /// Writes the start of the difference: the new row's length, and the pieces that build its summary.
+    /// </summary>
     private void WriteSummary()
     {
         if (_summary.Length > ShortSummaryBytes && Torc.Base.Difference.TryWrite(_row.Summary, _summary.Written, _summary.Length, _difference))

@@ -3,38 +3,41 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells.Large;
 
-/// <summary>An element of a large collection, where it lies.</summary>
-/// <param name="Page">That has it.</param>
-/// <param name="Index">Elements in front of it on the page.</param>
-/// <param name="Element">Its place among the page's bytes.</param>
+/// <summary>The location of an element in a large collection.</summary>
+/// <param name="Page">The page that contains the element.</param>
+/// <param name="Index">The element's index within the page.</param>
+/// <param name="Element">The element's byte range within the page.</param>
 internal readonly record struct LargePlace(Page Page, int Index, PackedElement Element)
 {
     public ReadOnlySpan<byte> Packed => Page.Packed[Element.Start..Element.End];
 
-    /// <summary>Its place is the page's ID, followed by the element's start on the page.</summary>
+    /// <summary>
+    /// The element, with a location that combines the page ID (high 32 bits) and its offset in the page.
+    /// </summary>
     public FoundElement Found => new(Packed, ((long)Page.Id << 32) | (uint)Element.Start);
 
     public int Rank => PageTree.PlaceOf(Page).Rank + Index;
 }
 
 /// <summary>
-/// The elements of a collection that is too large to be written anew at each change: the same bytes as those of a small one, cut into <see cref="Page"/>s. An element is found by its name
-/// (not in a list), its rank, or its score, and changed on its page, in time that hardly grows with the collection.
+/// An in-memory collection that is too large to repack on every write. It has the same packed bytes as a small
+/// collection, split into <see cref="Page"/>s. Finding an element by name (except in a list), rank or score and
+/// changing it within its page takes logarithmic time at most.
 /// </summary>
 internal sealed class LargeElements : ElementContent
 {
     public const int PrefetchedPiecesMax = 16;
 
-    /// <summary>Pages begin with room for more.</summary>
+    /// <summary>The initial fill of a page, which leaves space for inserts.</summary>
     private const int FilledBytes = Page.BytesMax / 4 * 3;
 
-    /// <summary>Neighbours that have together so much become one page.</summary>
+    /// <summary>Adjacent pages are merged if their combined size is at most this.</summary>
     private const int JoinedBytes = Page.BytesMax / 2;
 
-    /// <summary>A scan looks at so many places of the index at most for each element that it is to find.</summary>
+    /// <summary>The maximum number of index buckets that a scan visits for each requested element.</summary>
     private const int EmptyStepsMax = 10;
 
-    /// <summary>How many elements the bookmark stays in front of the one that was found.</summary>
+    /// <summary>How many elements the bookmark trails the element that was found.</summary>
     private const int BookmarkDistance = 8;
 
     private readonly PageTree _tree;
@@ -50,7 +53,7 @@ internal sealed class LargeElements : ElementContent
     /// </summary>
     private (int Page, int Index, int Start) _bookmark;
 
-    /// <summary>Without elements, and with room for so many.</summary>
+    /// <summary>Creates an empty collection with capacity for <paramref name="count"/> elements.</summary>
     public LargeElements(RowKind kind, int count, bool isOrderedByName = false)
     {
         IsOrderedByName = isOrderedByName;
@@ -68,23 +71,23 @@ internal sealed class LargeElements : ElementContent
     /// <summary>Bytes of all packed elements.</summary>
     public override long Length => _tree.Length;
 
-    /// <summary>That it takes, about.</summary>
+    /// <summary>The estimated memory use.</summary>
     public override long MemoryBytes => _roomBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
 
-    /// <summary>A sum over what the elements are, whatever their order: to tell whether two copies have the same.</summary>
+    /// <summary>The sum of the elements' hashes: an order-independent checksum for comparing replicas.</summary>
     public override ulong Sum => _sum;
 
     public Page? First => _tree.First;
 
-    /// <summary>Null for a list.</summary>
+    /// <summary>The index from names to pages, or null for a list.</summary>
     public NameIndex? Names => _names;
 
     /// <summary>The page that an entry of the name index refers to.</summary>
     public Page PageOf(int id) => _pages[id]!;
 
-    /// <summary>Cuts packed elements into pages. False: the bytes are something else.</summary>
-    /// <param name="kind">Of the collection.</param>
-    /// <param name="packed">Without header; none has a deadline.</param>
+    /// <summary>Splits packed elements into pages. Returns false if the bytes are malformed.</summary>
+    /// <param name="kind">The type of the collection.</param>
+    /// <param name="packed">The packed elements, without the header. They must not have expiry times.</param>
     /// <param name="header">The header of the value.</param>
     /// <param name="elements">The result.</param>
     public static bool TryMake(
@@ -146,7 +149,7 @@ internal sealed class LargeElements : ElementContent
 
     public override FoundElement Find(int rank) => At(rank).Found;
 
-    /// <summary>Of all but lists.</summary>
+    /// <summary>Finds an element by name. Lists do not support this.</summary>
     public bool TryLocate(scoped ReadOnlySpan<byte> name, out LargePlace place)
     {
         ulong hash = StableHash.Hash64(name);
@@ -169,7 +172,7 @@ internal sealed class LargeElements : ElementContent
         return false;
     }
 
-    /// <summary>The element of a rank, from 0 to below <see cref="Count"/>.</summary>
+    /// <summary>Finds the element with a zero-based rank, which must be below <see cref="Count"/>.</summary>
     public LargePlace At(int rank)
     {
         Check.That(rank >= 0 && rank < Count);
@@ -209,7 +212,10 @@ internal sealed class LargeElements : ElementContent
         return (rank, offset + page.Length);
     }
 
-    /// <summary>Takes steps of a scan (<see cref="NameIndex.Scan"/>) until it has found so many elements, which it packs.</summary>
+    /// <summary>
+    /// Scans the name index (<see cref="NameIndex.Scan"/>) until about <paramref name="wanted"/> elements have been
+    /// packed.
+    /// </summary>
     public override ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count)
     {
         count = 0;
@@ -226,7 +232,10 @@ internal sealed class LargeElements : ElementContent
         return cursor;
     }
 
-    /// <summary>An ordered hash is about to be paged, so a plain binary search will do until then.</summary>
+    /// <summary>
+    /// Finds the insertion point of a name. A simple binary search is fast enough, because a collection is ordered by
+    /// name only shortly before it is paged to disk.
+    /// </summary>
     private (int Rank, long Offset) BeforeName(scoped ReadOnlySpan<byte> name)
     {
         int low = 0, high = Count;
@@ -256,11 +265,13 @@ internal sealed class LargeElements : ElementContent
         return count;
     }
 
-    /// <summary>Whether elements may be replaced so: both places begin some, and what is added is some.</summary>
-    /// <param name="offset">Of the first that goes.</param>
-    /// <param name="removed">Bytes that go.</param>
-    /// <param name="added">That come.</param>
-    /// <param name="gained">How many more there are then.</param>
+    /// <summary>
+    /// Checks that the range starts and ends at element boundaries, and that only complete elements are added.
+    /// </summary>
+    /// <param name="offset">The offset of the first byte to remove.</param>
+    /// <param name="removed">The number of bytes to remove.</param>
+    /// <param name="added">The packed elements to insert.</param>
+    /// <param name="gained">The change in the number of elements.</param>
     public override bool CanReplace(long offset, long removed, ReadOnlySpan<byte> added, out int gained)
     {
         if (!base.CanReplace(offset, removed, added, out gained) || !PackedElement.TryCount(Kind, added, out int count))
@@ -270,7 +281,7 @@ internal sealed class LargeElements : ElementContent
         return first >= 0 && end >= 0;
     }
 
-    /// <summary>Puts packed elements in the place of others.</summary>
+    /// <summary>Replaces a range of packed elements.</summary>
     public override void Replace(long offset, long removed, ReadOnlySpan<byte> added)
     {
         while (added.Length > Page.BytesMax)
@@ -285,12 +296,12 @@ internal sealed class LargeElements : ElementContent
     }
 
     /// <summary>
-    /// Loads the pages and index entries that the next pieces of a difference will change. Each needs the one before,
-    /// so the pieces take each step together, and their cache misses overlap.
+    /// Prefetches the pages and index entries that the next pieces of a difference will change. Each load depends on
+    /// the previous one, so the pieces advance in lockstep to overlap their cache misses.
     /// </summary>
-    /// <param name="pieces">A copy of the reader, which is in front of those pieces.</param>
-    /// <param name="length">The length before the difference.</param>
-    /// <param name="moved">What the earlier pieces have added to it.</param>
+    /// <param name="pieces">A copy of the reader, positioned before those pieces.</param>
+    /// <param name="length">The content length before the difference.</param>
+    /// <param name="moved">The net number of bytes that the earlier pieces have added.</param>
     public void Prefetch(LargePieces pieces, long length, long moved)
     {
         Targets targets = default;
@@ -326,7 +337,7 @@ internal sealed class LargeElements : ElementContent
 
     public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
 
-    /// <summary>Bytes of the first elements, as many as a page is filled with.</summary>
+    /// <summary>Returns the length of the leading elements that fill one new page.</summary>
     private int FirstOf(ReadOnlySpan<byte> packed)
     {
         PackedElement element = default;
@@ -370,7 +381,9 @@ internal sealed class LargeElements : ElementContent
         return offset < 0 ? null : _tree.AtOffset(ref offset);
     }
 
-    /// <summary>Elements in front of a place among the bytes; -1 when none begins there.</summary>
+    /// <summary>
+    /// Returns the rank of the element that starts at an offset, or -1 if the offset is inside an element.
+    /// </summary>
     private int RankAt(int offset)
     {
         if (offset == Length)
@@ -384,7 +397,10 @@ internal sealed class LargeElements : ElementContent
         return element.End == offset ? PageTree.PlaceOf(page).Rank + index : -1;
     }
 
-    /// <summary>Puts elements behind those of a page, or into new ones behind it: what grows at an end leaves full pages behind.</summary>
+    /// <summary>
+    /// Appends elements to a page, or to a new page after it if they do not fit. Not splitting keeps the pages full
+    /// when a collection grows at one end.
+    /// </summary>
     private void Add(Page? page, ReadOnlySpan<byte> added)
     {
         if (page is not null && page.Length + added.Length <= Page.BytesMax)
@@ -403,7 +419,7 @@ internal sealed class LargeElements : ElementContent
             Write(page, at, removed, 1, added, 1);
             if (page.Length <= Page.BytesMax)
                 return;
-            removed = 0; // it is longer than the one before, and the page too long
+            removed = 0; // the replacement is done, but the page is now too long and must be split
             added = default;
         }
         Change(page, at, removed, Forget(page, page.Packed.Slice(at, removed)), added);
@@ -413,7 +429,7 @@ internal sealed class LargeElements : ElementContent
             Join(page);
     }
 
-    /// <summary>One element takes the place of another with its name: the index stays as it is.</summary>
+    /// <summary>Whether one element replaces another with the same name, which needs no index update.</summary>
     private bool IsSameName(ReadOnlySpan<byte> removed, ReadOnlySpan<byte> added)
     {
         PackedElement old = default, next = default;
@@ -471,7 +487,9 @@ internal sealed class LargeElements : ElementContent
         return other;
     }
 
-    /// <summary>Moves a short page into its neighbour, if that leaves room there.</summary>
+    /// <summary>
+    /// Removes an empty page, or merges a short page with the next one if the result is at most half full.
+    /// </summary>
     private void Join(Page page)
     {
         if (page.Length > 0)
@@ -487,7 +505,7 @@ internal sealed class LargeElements : ElementContent
         _freeIds.Push(page.Id);
     }
 
-    /// <summary>Puts what a page has from a place on behind what another one has.</summary>
+    /// <summary>Moves a page's elements from an offset onward to the end of another page.</summary>
     private void MoveTo(Page to, Page from, int start, int kept)
     {
         ReadOnlySpan<byte> moved = from.Packed[start..];

@@ -3,20 +3,22 @@ using System.Buffers.Binary;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// Reads a <see cref="Difference"/> between two states of a <see cref="LargeRow"/>: first what makes the new summary out of the old one, then what replaces elements, from the first on. Places are those
-/// before the change.
+/// Reads a <see cref="Difference"/> between two states of a <see cref="LargeRow"/>. Each piece of a difference copies a
+/// range of the old row and then adds new bytes. The first pieces build the new summary (the encoded row without its
+/// content), and the rest are returned as content replacements in ascending order. All offsets refer to the old
+/// content.
 /// </summary>
 internal ref struct LargePieces
 {
     private const int PieceBytes = 12;
 
-    private readonly int _summaryBytes; // in front of the elements before the change
+    private readonly int _summaryBytes; // the length of the old summary
     private ReadOnlySpan<byte> _rest;
-    private long _end; // what lies in front is done
-    private ReadOnlySpan<byte> _added; // behind that
+    private long _end; // the old content has been processed up to this offset
+    private ReadOnlySpan<byte> _added; // the bytes to insert at _end
 
-    /// <param name="difference">Between rows.</param>
-    /// <param name="summary">What stands in front of the elements before the change.</param>
+    /// <param name="difference">The encoded difference.</param>
+    /// <param name="summary">The summary of the old row.</param>
     public LargePieces(ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary)
     {
         _summaryBytes = summary.Length;
@@ -29,25 +31,25 @@ internal ref struct LargePieces
         Summary = made;
     }
 
-    /// <summary>The numbers make sense so far.</summary>
+    /// <summary>Whether all offsets and lengths read so far are in range.</summary>
     public bool IsValid { get; private set; }
 
-    /// <summary>Nothing is left.</summary>
+    /// <summary>Whether the entire difference has been read and is valid.</summary>
     public readonly bool IsComplete => IsValid && _rest.IsEmpty && _added.IsEmpty;
 
-    /// <summary>What stands in front of the elements after the change.</summary>
+    /// <summary>The summary of the new row.</summary>
     public ReadOnlySpan<byte> Summary { get; }
 
-    /// <summary>Where elements are replaced.</summary>
+    /// <summary>The offset of the current replacement.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Bytes that go.</summary>
+    /// <summary>The number of bytes that the current replacement removes.</summary>
     public long Removed { get; private set; }
 
-    /// <summary>Elements that come.</summary>
+    /// <summary>The bytes that the current replacement inserts.</summary>
     public ReadOnlySpan<byte> Added { get; private set; }
 
-    /// <param name="length">Bytes of all elements before the change.</param>
+    /// <param name="length">The length of the old content in bytes.</param>
     public bool MoveNext(long length)
     {
         while (IsValid && (!_rest.IsEmpty || !_added.IsEmpty || _end < length))
@@ -71,7 +73,9 @@ internal ref struct LargePieces
         return false;
     }
 
-    /// <summary>Mostly it is one piece without anything of the old one.</summary>
+    /// <summary>
+    /// Builds the new summary. It is usually a single piece that copies nothing, which needs no allocation.
+    /// </summary>
     private bool TryReadSummary(ReadOnlySpan<byte> old, int lengthMax, out ReadOnlySpan<byte> made)
     {
         made = default;
@@ -100,7 +104,7 @@ internal ref struct LargePieces
         return true;
     }
 
-    /// <summary>The next piece begins with bytes of the old summary.</summary>
+    /// <summary>Whether the next piece's source offset is within the old summary.</summary>
     private readonly bool IsInSummary => _rest.Length >= PieceBytes && BinaryPrimitives.ReadUInt32LittleEndian(_rest) < _summaryBytes;
 
     private bool TryRead(out long from, out long copied, out ReadOnlySpan<byte> added) =>

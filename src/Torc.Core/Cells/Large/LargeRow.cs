@@ -7,8 +7,10 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// A row with a large collection or string, kept so that a change touches little of it (<see cref="LargeElements"/>, <see cref="LargeStream"/>, <see cref="LargeText"/>). To everybody else it is the row that it was: what is written, sent and hashed
-/// are its bytes, or how they differ. Which form a copy has is its own affair.
+/// A row with a large collection or string, split up so that a write touches only a small portion
+/// (<see cref="LargeElements"/>, <see cref="LargeStream"/>, <see cref="LargeText"/>). It consists of a summary (the
+/// row's head and the value's header) and the content. The representation is private to each replica: the log, peers
+/// and hashes see the same bytes as for an ordinary row, or a difference (binary diff) of them.
 /// </summary>
 /// <remarks>
 /// The content of a paged row is a cache of its manifest and journal, so it can always be dropped and opened again.
@@ -16,7 +18,7 @@ namespace Torc.Core.Cells.Large;
 /// </remarks>
 public sealed class LargeRow : LargeValue
 {
-    /// <summary>In the place of the <see cref="Checksum"/> of a row that is not loaded.</summary>
+    /// <summary>The <see cref="Checksum"/> of a row that is not loaded.</summary>
     public const uint NoChecksum = 0;
 
     private const int KeptBytesMax = 4_096;
@@ -29,9 +31,9 @@ public sealed class LargeRow : LargeValue
 
     private readonly ByteWriter _all = new(0);
     private LargeEdit? _edit;
-    private ByteWriter? _entry; // on its way to the journal
+    private ByteWriter? _entry; // scratch buffer for the next journal entry
     private ChunkManifest? _parts;
-    private byte[] _summary; // never changed in place: views of the row before may still be looked at
+    private byte[] _summary; // never modified in place, because older views may still refer to it
 
     private LargeRow(byte[] summary, LargeContent content) => (_summary, Content) = (summary, content);
 
@@ -39,37 +41,46 @@ public sealed class LargeRow : LargeValue
 
     public override ChunkManifest? Parts => _parts;
 
-    /// <summary>That gets each change: <see cref="Parts"/>, or what will be that when its first checkpoint is written.</summary>
+    /// <summary>
+    /// The manifest whose journal records each change: <see cref="Parts"/>, or a provisional manifest while the first
+    /// checkpoint is being written.
+    /// </summary>
     public ChunkManifest? Journal { get; private set; }
 
-    /// <summary>Receives every difference while a copy follows this row.</summary>
+    /// <summary>Records every difference while a cached copy of this row is being kept up to date.</summary>
     public ChangeFeed? Feed { get; set; }
 
-    /// <summary>Its content can be looked at. If not, it still takes differences, patches and deadlines.</summary>
+    /// <summary>
+    /// Whether the content can be read. An unloaded row still accepts differences, patches and TTL changes.
+    /// </summary>
     public bool IsLoaded => Content is not AbsentContent;
 
     public override long Length => _summary.Length + Content.Length;
 
-    /// <summary>That it takes, about.</summary>
+    /// <summary>The estimated memory use.</summary>
     public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0)
         + (Unsorted?.MemoryBytes ?? 0)
         + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
-    /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
+    /// <summary>
+    /// The encoded row up to its first element. It can be decoded as a row whose value is only a header.
+    /// </summary>
     public ReadOnlySpan<byte> Summary => _summary;
 
-    /// <summary>Who keeps the row wants no command to ask for <see cref="Whole"/> beyond it.</summary>
+    /// <summary>
+    /// The maximum length for which commands may request <see cref="Whole"/>. The row's owner sets it.
+    /// </summary>
     public int WholeBytesMax { get; set; } = int.MaxValue;
 
     public RowKind Kind => Content.Kind;
 
-    /// <summary>The bytes of a string.</summary>
+    /// <summary>The length of a string value in bytes.</summary>
     public int TextLength => checked((int)Content.Length);
 
-    /// <summary>The bytes that follow the header.</summary>
+    /// <summary>The number of bytes after the value's header.</summary>
     public long ContentLength => Content.Length;
 
-    /// <summary>Equal for two copies that have the same elements, whatever their order.</summary>
+    /// <summary>A checksum that is equal on replicas with the same elements, regardless of their order.</summary>
     public uint Checksum => IsLoaded ? Combine(Content.Sum, Length) : NoChecksum;
 
     public override ReadOnlySpan<byte> Whole
@@ -78,7 +89,8 @@ public sealed class LargeRow : LargeValue
         {
             if (Paged is not null && Length > WholeBytesMax)
                 throw new PageFaultException(PageFault.TooLarge);
-            Paged?.Cache.CheckWhole(Length, Count); // even if the copy exists, because the command makes others
+            // Check even if the flattened bytes are cached, because the command will make further copies.
+            Paged?.Cache.CheckWhole(Length, Count);
             if (_all.Length == 0)
             {
                 CopyTo(_all.GetSpan((int)Length));
@@ -88,36 +100,40 @@ public sealed class LargeRow : LargeValue
         }
     }
 
-    /// <summary>The manifest refers to trees.</summary>
+    /// <summary>Whether the content is stored in trees on disk, whose nodes are loaded on demand.</summary>
     public bool IsPaged => _parts?.Trees is not null;
 
     /// <summary>Null unless the row is paged and has been opened.</summary>
     public JournalReplay? Replay { get; private set; }
 
-    /// <summary>The same. It lacks the backlog of changes unless the row <see cref="IsLoaded"/>.</summary>
+    /// <summary>
+    /// The trees of an opened paged row, or null. They lag behind the journal unless the row <see cref="IsLoaded"/>.
+    /// </summary>
     public PagedValue? Paged => Replay?.Value;
 
-    /// <summary>A loaded hash or set is in <see cref="NameOrder"/>.</summary>
+    /// <summary>Whether this is a loaded hash or set in <see cref="NameOrder"/>.</summary>
     public bool IsOrderedByName => Content is ElementContent { IsOrderedByName: true };
 
-    /// <summary>Set by <see cref="OrderByName"/>. Whoever loads or pages the row drops it.</summary>
+    /// <summary>
+    /// The content from before an <see cref="OrderByName"/> edit, kept until the row is loaded or paged.
+    /// </summary>
     public UnsortedContent? Unsorted { get; set; }
 
     /// <summary>A hash or a set needs <see cref="OrderByName"/> before it can be paged.</summary>
     public bool NeedsNameOrder => NameOrder.AppliesTo(Kind) && !NameOrder.IsFlagged(Kind, Header);
 
-    /// <summary>The one change of it that may be under way.</summary>
+    /// <summary>The reusable edit. A row can have only one pending edit at a time.</summary>
     internal LargeEdit Edit => _edit ??= new LargeEdit(this);
 
     internal LargeContent Content { get; set; }
 
-    /// <summary>What the value has in front of its content.</summary>
+    /// <summary>The value's header, which precedes the content.</summary>
     public ReadOnlySpan<byte> Header => HeaderIn(_summary);
 
-    /// <summary>Of a collection.</summary>
+    /// <summary>The content as elements. The row must be a collection.</summary>
     internal ElementContent Elements => (ElementContent)Content;
 
-    /// <summary>False: the row is none that can be kept so.</summary>
+    /// <summary>Converts a row to this representation. Returns false if the row does not support it.</summary>
     public static bool TryMake(in RowView row, [NotNullWhen(true)] out LargeRow? large)
     {
         large = row.IsChunked ? row.Large as LargeRow : null;
@@ -136,10 +152,13 @@ public sealed class LargeRow : LargeValue
         return large is not null;
     }
 
-    /// <summary>The row that a stub stands for, not loaded. Null: the bytes are no stub.</summary>
+    /// <summary>
+    /// Creates an unloaded row from an encoded manifest, or returns null if the manifest is malformed.
+    /// </summary>
     internal static LargeRow? OfStub(Version version, ReadOnlySpan<byte> stub)
     {
-        if (ChunkManifest.Read(stub, out ReadOnlySpan<byte> summary, out long length) is not { } parts || ChunkManifest.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
+        if (ChunkManifest.Read(stub, out ReadOnlySpan<byte> summary, out long length) is not { } parts
+            || ChunkManifest.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
             return null;
         var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _parts = parts, Journal = parts };
         if (parts.Trees is not null && !PagedValue.Supports(head.Kind))
@@ -161,9 +180,11 @@ public sealed class LargeRow : LargeValue
         return new ContentSnapshot(Content);
     }
 
-    /// <summary>These parts make the row as it is now. Null: it is one record again.</summary>
-    /// <param name="parts">All of them are in the log.</param>
-    /// <param name="tryWrite">Puts the row into the log in its new form. When it cannot, the old one stays.</param>
+    /// <summary>Switches the row to a new manifest, or back to a single log record if the manifest is null.</summary>
+    /// <param name="parts">Describes the current row. All of its chunks must already be in the log.</param>
+    /// <param name="tryWrite">
+    /// Writes the row to the log in its new form. If that fails, the row keeps its old form.
+    /// </param>
     public bool TryStoreIn(ChunkManifest? parts, Func<bool> tryWrite)
     {
         (ChunkManifest?, ChunkManifest?) before = (_parts, Journal);
@@ -241,10 +262,14 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>Elements that a header tells of.</summary>
-    internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) => kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).Header;
+    /// <summary>Returns the element count that a value's header declares.</summary>
+    internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) =>
+        kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).Header;
 
-    /// <summary>The same for a row that may lie in one piece here, and be large elsewhere.</summary>
+    /// <summary>
+    /// Computes the <see cref="Checksum"/> of any row, because a row may be contiguous on this replica and large on
+    /// another.
+    /// </summary>
     public static uint ChecksumOf(in RowView row)
     {
         if (row.Large is LargeRow large)
@@ -261,7 +286,10 @@ public sealed class LargeRow : LargeValue
         return Combine(sum, row.Length);
     }
 
-    /// <summary>The row that another copy has made of this one. False: the difference has to be applied to the row in one piece.</summary>
+    /// <summary>
+    /// Turns another replica's difference into a pending edit, and returns a view of the edited row. Returns false if
+    /// the difference must be applied to the flattened row instead.
+    /// </summary>
     public bool TryEdit(Version version, ReadOnlySpan<byte> difference, out RowView made)
     {
         made = default;
@@ -271,10 +299,13 @@ public sealed class LargeRow : LargeValue
         return true;
     }
 
-    /// <summary>Goes on with a scan of all but lists. What is there from its first call to its last is given, and may be given twice.</summary>
-    /// <param name="cursor">0 at first.</param>
-    /// <param name="wanted">About so many elements.</param>
-    /// <param name="found">Gets them, packed as those of a small collection.</param>
+    /// <summary>
+    /// Continues a scan of a collection other than a list. Every element that exists throughout the scan is returned at
+    /// least once.
+    /// </summary>
+    /// <param name="cursor">The cursor from the previous call, or 0 to start.</param>
+    /// <param name="wanted">The approximate number of elements to return.</param>
+    /// <param name="found">Receives the elements, packed like a small collection.</param>
     /// <returns>The next cursor; 0 at the end.</returns>
     public ulong Scan(ulong cursor, int wanted, ByteWriter found)
     {
@@ -322,13 +353,13 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>Elements in a range of ranks give way to others.</summary>
-    /// <param name="version">Of the change.</param>
-    /// <param name="deadlineMs">Of the key; 0: none.</param>
-    /// <param name="rank">Of the first that goes, or in front of which others come.</param>
-    /// <param name="removed">How many go.</param>
-    /// <param name="added">Packed elements that come.</param>
-    /// <param name="addedCount">How many come.</param>
+    /// <summary>Returns an edit that replaces the elements in a range of ranks.</summary>
+    /// <param name="version">The version of the write.</param>
+    /// <param name="deadlineMs">The key's expiry time, or 0 for none.</param>
+    /// <param name="rank">The rank at which to remove and insert.</param>
+    /// <param name="removed">The number of elements to remove.</param>
+    /// <param name="added">The packed elements to insert.</param>
+    /// <param name="addedCount">The number of elements to insert.</param>
     public LargeEdit Replace(Version version, long deadlineMs, int rank, int removed, ReadOnlySpan<byte> added, int addedCount)
     {
         LargeEdit edit = Edit;
@@ -340,7 +371,7 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>The same row at another version, and with another deadline.</summary>
+    /// <summary>Returns an edit that changes only the version and the expiry time.</summary>
     public LargeEdit Renew(Version version, long deadlineMs)
     {
         LargeEdit edit = Edit;
@@ -349,7 +380,7 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>The change that a <see cref="ValuePatch"/> tells of.</summary>
+    /// <summary>Converts a <see cref="ValuePatch"/> to an edit.</summary>
     public LargeEdit Patch(Version version, long deadlineMs, ReadOnlySpan<byte> patch)
     {
         LargeEdit edit = Edit;
@@ -361,7 +392,9 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>Bytes of a string take the place of those that are there; in between are zeros when they begin behind its end.</summary>
+    /// <summary>
+    /// Returns an edit that overwrites part of a string, padding with zeros if the offset is beyond its end.
+    /// </summary>
     public LargeEdit Overwrite(Version version, long deadlineMs, int offset, ReadOnlySpan<byte> part)
     {
         LargeEdit edit = Edit;
@@ -373,13 +406,13 @@ public sealed class LargeRow : LargeValue
         return edit;
     }
 
-    /// <summary>Bytes of a string.</summary>
+    /// <summary>Returns a range of a string value.</summary>
     public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)Content).Slice(offset, count);
 
-    /// <summary>As many as fill a span.</summary>
+    /// <summary>Fills a span with the string's bytes, starting at an offset.</summary>
     public void CopyText(long offset, Span<byte> to) => Content.CopyTo(offset, to);
 
-    /// <summary>All elements go but those in a range of ranks.</summary>
+    /// <summary>Returns an edit that removes all elements outside a range of ranks.</summary>
     public LargeEdit Keep(Version version, long deadlineMs, int rank, int count)
     {
         LargeEdit edit = Edit;
@@ -398,12 +431,15 @@ public sealed class LargeRow : LargeValue
         Content.CopyTo(0, to[_summary.Length..checked((int)Length)]);
     }
 
-    /// <summary>The row in one piece goes, if somebody asked for that: it takes as much memory again.</summary>
+    /// <summary>Frees the cached flattened bytes, if any, because they double the row's memory use.</summary>
     public void Rest() => _all.ClearAndKeep(KeptBytesMax);
 
-    /// <summary>Whether a <see cref="Difference"/> is one that <see cref="Apply"/> takes: it makes what stands in front of the elements by itself, and replaces whole elements.</summary>
-    /// <param name="version">Of the row that it makes.</param>
-    /// <param name="difference">From anywhere.</param>
+    /// <summary>
+    /// Whether <see cref="Apply"/> accepts a <see cref="Difference"/>. It must build the summary separately from the
+    /// content, and replace only complete elements.
+    /// </summary>
+    /// <param name="version">The version of the resulting row.</param>
+    /// <param name="difference">The difference, which may be malformed.</param>
     public bool Fits(Version version, ReadOnlySpan<byte> difference) => Fits(version, difference, out _, out _);
 
     private bool Fits(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary, out long length)
@@ -414,7 +450,7 @@ public sealed class LargeRow : LargeValue
         if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_parts is null && Reorders(summary)))
             return false;
         if (IsOrderedByName && !NameOrder.IsFlagged(Kind, HeaderIn(summary)))
-            return false; // the row was rewritten in one piece elsewhere, and its elements have lost their order
+            return false; // another replica repacked the row, so it is no longer ordered by name
         int found = Count;
         while (pieces.MoveNext(Content.Length))
         {
@@ -427,7 +463,7 @@ public sealed class LargeRow : LargeValue
             && (count == found || !IsLoaded || Paged is not null);
     }
 
-    /// <summary>Makes the change that a difference tells of.</summary>
+    /// <summary>Applies a difference to the row.</summary>
     public void Apply(ReadOnlySpan<byte> difference)
     {
         if (Journal is not null)
@@ -444,7 +480,7 @@ public sealed class LargeRow : LargeValue
         ApplyUnrecorded(difference);
     }
 
-    /// <summary>Writes a difference as the journal has it.</summary>
+    /// <summary>Converts a difference to a journal entry.</summary>
     internal void WriteForJournal(ReadOnlySpan<byte> difference, ByteWriter to)
     {
         int start = to.ReserveNumber();
@@ -456,7 +492,7 @@ public sealed class LargeRow : LargeValue
         to.SetLength(start);
     }
 
-    /// <summary>Makes a change that the journal does not get.</summary>
+    /// <summary>Applies a difference without adding it to the journal.</summary>
     private void ApplyUnrecorded(ReadOnlySpan<byte> difference)
     {
         var pieces = new LargePieces(difference, _summary);
@@ -475,7 +511,7 @@ public sealed class LargeRow : LargeValue
         Settle(pieces.Summary.ToArray());
     }
 
-    /// <summary>The content is changed, and this stands in front of it now.</summary>
+    /// <summary>Finishes a change to the content by installing the new summary.</summary>
     internal void Settle(byte[] summary)
     {
         _summary = summary;
@@ -484,10 +520,13 @@ public sealed class LargeRow : LargeValue
         Rest();
     }
 
-    /// <summary>One write made all of the row, so its bytes are the same at any version.</summary>
+    /// <summary>
+    /// Extracts the value's header from a summary. Any version works for decoding, because a large row has a single
+    /// version, which is not part of its bytes.
+    /// </summary>
     internal static ReadOnlySpan<byte> HeaderIn(ReadOnlySpan<byte> summary) => new RowView(new Version(1, 0), summary).Value;
 
-    /// <summary>The row, as it is seen beside its version.</summary>
+    /// <summary>Returns a view of the row. The caller supplies the version, which is stored separately.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary, this);
 
     protected override void WriteStub(ByteWriter stub) => _parts!.WriteStub(stub, _summary, Content.Length);
@@ -526,7 +565,8 @@ public sealed class LargeRow : LargeValue
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {
         var rest = new ByteReader(summary);
-        bool isRight = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _) && !isGeneral && head.Kind == Content.Kind && head.Base == version;
+        bool isRight = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _)
+            && !isGeneral && head.Kind == Content.Kind && head.Base == version;
         count = 0;
         if (isRight && head.Kind == RowKind.String)
             return rest.Complete;

@@ -3,25 +3,30 @@ using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Large;
 
-/// <summary>A long stream: one <see cref="Page"/> for each of its blocks, and a last one for its groups.</summary>
-/// <remarks>A change replaces any bytes, such as the length of a block and then its end. So pages are cut anew when all of a change is made (<see cref="Settle"/>).</remarks>
+/// <summary>
+/// A long stream in memory: one <see cref="Page"/> for each block of entries, and a final page for the consumer groups.
+/// </summary>
+/// <remarks>
+/// An edit can replace arbitrary bytes, such as a block's length field and then its end. Pages are therefore realigned
+/// with the blocks only after the entire edit has been applied (<see cref="Settle"/>).
+/// </remarks>
 internal sealed class LargeStream : BlockContent
 {
     private const int PageOverheadBytes = 160;
 
     private readonly PageTree _tree = new(RowKind.Stream);
-    private readonly List<Page> _changed = []; // they count as no element, and are not in the sum
+    private readonly List<Page> _changed = []; // excluded from the page count and the checksum until FinishEdit
     private readonly int _firstBlocksLength;
     private ulong _sum;
 
     /// <summary>
-    /// A complete page that is not in the sum yet. XADD changes the same page many times in a row, and a key's only
-    /// replica is never asked for the sum.
+    /// A complete page that is not yet in the checksum. Hashing is deferred because XADD changes the same page many
+    /// times in a row, and an unreplicated key never needs the checksum.
     /// </summary>
     private Page? _unhashed;
 
-    /// <param name="content">Blocks and groups.</param>
-    /// <param name="blocksLength">Where the groups begin.</param>
+    /// <param name="content">The blocks, followed by the consumer groups.</param>
+    /// <param name="blocksLength">The offset at which the groups begin.</param>
     public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _firstBlocksLength = blocksLength);
 
     public override long Length => _tree.Length;
@@ -39,7 +44,7 @@ internal sealed class LargeStream : BlockContent
 
     public override int BlockCount => _tree.Count - 1;
 
-    /// <summary>The same of a stream that lies in one piece.</summary>
+    /// <summary>Computes the <see cref="Sum"/> of a stream that is stored contiguously.</summary>
     public static ulong SumOf(ReadOnlySpan<byte> content, int blocksLength)
     {
         ulong sum = 0;
@@ -100,8 +105,8 @@ internal sealed class LargeStream : BlockContent
         }
     }
 
-    /// <summary>All that one change replaces is replaced.</summary>
-    /// <param name="header">What the stream has in front of its blocks now.</param>
+    /// <summary>Realigns the changed pages with the blocks. Call it after the last replacement of an edit.</summary>
+    /// <param name="header">The stream's new header.</param>
     public void Settle(ReadOnlySpan<byte> header)
     {
         int blocksLength = (int)new StreamHeader(header).BlocksLength;
@@ -116,14 +121,19 @@ internal sealed class LargeStream : BlockContent
         _changed.Clear();
     }
 
-    /// <summary>Of the page that is to begin with these bytes.</summary>
-    /// <param name="bytes">Some of its first.</param>
-    /// <param name="blocksLeft">From there to the groups.</param>
-    /// <param name="left">From there to the end.</param>
+    /// <summary>Returns the length of the page that starts with the given bytes.</summary>
+    /// <param name="bytes">The first bytes of the page.</param>
+    /// <param name="blocksLeft">The number of bytes from the start of the page to the groups.</param>
+    /// <param name="left">The number of bytes from the start of the page to the end of the stream.</param>
     private static int PageLength(ReadOnlySpan<byte> bytes, int blocksLeft, int left) =>
-        blocksLeft <= 0 || bytes.Length < sizeof(uint) ? left : (int)Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(bytes) + (long)sizeof(uint), Math.Min(blocksLeft, left));
+        blocksLeft <= 0 || bytes.Length < sizeof(uint)
+            ? left
+            : (int)Math.Min(
+                BinaryPrimitives.ReadUInt32LittleEndian(bytes) + (long)sizeof(uint), Math.Min(blocksLeft, left));
 
-    /// <summary>Makes whole blocks of a changed page. Those in front of it are whole.</summary>
+    /// <summary>
+    /// Merges and splits a changed page into pages of one block each. Earlier pages must already be aligned.
+    /// </summary>
     private void Cut(Page page, int blocksLength)
     {
         int offset = _tree.OffsetOf(page), blocksLeft = blocksLength - offset, left = _tree.Length - offset;
@@ -160,7 +170,7 @@ internal sealed class LargeStream : BlockContent
         }
     }
 
-    /// <summary>A page gets its last bytes, and counts.</summary>
+    /// <summary>Appends a page's final bytes, and includes the page in the count and the checksum.</summary>
     private void Fill(Page page, ReadOnlySpan<byte> added)
     {
         page.Replace(page.Length, 0, 0, added, 1);

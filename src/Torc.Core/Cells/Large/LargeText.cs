@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// The bytes of a long string in blocks of one size, for commands that change a part of it: SETBIT, SETRANGE, APPEND. Bytes are overwritten where they are, or come and go at the end. So a block
-/// never moves, and the sum has one part for each. Blocks of zeros take no memory.
+/// A long string in fixed-size blocks, for commands that modify part of it: SETBIT, SETRANGE and APPEND. Bytes are only
+/// overwritten in place, appended or truncated, so blocks never shift and the checksum can be a sum of per-block
+/// hashes. All-zero blocks share one array.
 /// </summary>
 internal sealed class LargeText : LargeContent
 {
@@ -13,8 +14,8 @@ internal sealed class LargeText : LargeContent
     private static readonly byte[] Zeros = new byte[BlockBytes];
 
     private readonly List<byte[]> _blocks = [];
-    private readonly List<bool> _isOwn = []; // by block: it is neither frozen nor the zeros
-    private readonly List<ulong> _sums = []; // by block, as far as it is not among the changed ones
+    private readonly List<bool> _isOwn = []; // per block: not shared with a snapshot, and not the Zeros array
+    private readonly List<ulong> _sums = []; // the hash of each block, which is stale for blocks in _changed
     private readonly HashSet<int> _changed = [];
     private int _length, _filledBlocks;
     private ulong _sum;
@@ -44,7 +45,7 @@ internal sealed class LargeText : LargeContent
         }
     }
 
-    /// <summary>The same of a string that lies in one piece.</summary>
+    /// <summary>Computes the <see cref="Sum"/> of a string that is stored contiguously.</summary>
     public static ulong SumOf(ReadOnlySpan<byte> text)
     {
         ulong sum = 0;
@@ -57,7 +58,7 @@ internal sealed class LargeText : LargeContent
         return sum;
     }
 
-    /// <summary>Where they lie, if that is in one block.</summary>
+    /// <summary>Returns a range of bytes, which is copied only if it spans several blocks.</summary>
     public ReadOnlySpan<byte> Slice(int offset, int count)
     {
         if (count == 0)
@@ -100,7 +101,7 @@ internal sealed class LargeText : LargeContent
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
         Replace(_length, 0, bytes);
-        _ = Sum; // now, and not with the first change of all that was loaded
+        _ = Sum; // hash during the load, so that the first write does not have to hash everything
         return bytes.Length;
     }
 
@@ -153,7 +154,7 @@ internal sealed class LargeText : LargeContent
         }
     }
 
-    /// <summary>A block, to be changed.</summary>
+    /// <summary>Returns a block that may be modified, copying it first if it is shared.</summary>
     private byte[] Own(int block)
     {
         if (_isOwn[block] || (Snapshots == 0 && _blocks[block] != Zeros))

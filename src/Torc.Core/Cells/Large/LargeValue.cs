@@ -2,22 +2,29 @@ using Torc.Core.Cells.Chunks;
 
 namespace Torc.Core.Cells.Large;
 
-/// <summary>What a <see cref="RowView"/> tells of when the bytes of its row do not lie in one piece. Then it has only their beginning: the head, and the header of the elements.</summary>
+/// <summary>
+/// The storage behind a <see cref="RowView"/> whose row is too large to keep contiguously. The view itself then holds
+/// only the row's head and the value's header.
+/// </summary>
 public abstract class LargeValue
 {
-    /// <summary>Elements that there are.</summary>
+    /// <summary>The number of elements.</summary>
     public abstract int Count { get; }
 
-    /// <summary>Bytes of the whole row.</summary>
+    /// <summary>The length of the entire row in bytes.</summary>
     public abstract long Length { get; }
 
-    /// <summary>All bytes of the row, put together for who asks: that takes as long as there are many. Valid until the row changes.</summary>
+    /// <summary>
+    /// The entire row copied into one buffer, which takes linear time. It is valid until the row changes.
+    /// </summary>
     public abstract ReadOnlySpan<byte> Whole { get; }
 
-    /// <summary>The parts that it is stored in; null: it is one record.</summary>
+    /// <summary>The list of chunks that store the value, or null if the row is a single log record.</summary>
     public abstract ChunkManifest? Parts { get; }
 
-    /// <summary>What is stored and sent of it: all its bytes, or its stub.</summary>
+    /// <summary>
+    /// The bytes to store or send: the encoded manifest if the row is chunked, and otherwise the entire row.
+    /// </summary>
     public ReadOnlySpan<byte> Encoded
     {
         get

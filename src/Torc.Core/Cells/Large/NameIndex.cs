@@ -1,10 +1,13 @@
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// On which page of a large collection a name may be: an open hash table in several parts, so that none of them takes long to grow. An entry is the lower half of the name's hash and
-/// the page's id; the page says whether the name is there.
+/// Maps the element names of a large collection to the pages that may contain them. It is an open-addressing hash
+/// table, split into segments so that each rehash is short. An entry holds the low 32 bits of the name's hash and a
+/// page ID, so the caller must search the page to confirm a match.
 /// </summary>
-/// <remarks>It names pages and not places in them, since a change moves what lies behind it on its page.</remarks>
+/// <remarks>
+/// Entries have no offset within the page, because every edit shifts the later elements of that page.
+/// </remarks>
 internal sealed class NameIndex
 {
     private const int PartBits = 4;
@@ -13,7 +16,7 @@ internal sealed class NameIndex
     private readonly ulong[][] _parts = new ulong[1 << PartBits][];
     private readonly int[] _counts = new int[1 << PartBits];
 
-    /// <param name="names">So many are expected.</param>
+    /// <param name="names">The expected number of names.</param>
     public NameIndex(int names)
     {
         int entries = EntriesMin;
@@ -26,7 +29,7 @@ internal sealed class NameIndex
 
     public long Bytes { get; private set; }
 
-    /// <summary>Where to look for pages of a hash first.</summary>
+    /// <summary>Returns the first probe position for a hash.</summary>
     public static uint Start(ulong hash) => (uint)hash;
 
     public void Prefetch(ulong hash)
@@ -35,7 +38,7 @@ internal sealed class NameIndex
         CpuCache.Prefetch(ref entries[Start(hash) & (entries.Length - 1)]);
     }
 
-    /// <summary>The next page that may have a name of the hash; -1: there is none.</summary>
+    /// <summary>Returns the next page that may contain a name with this hash, or -1 if there is none.</summary>
     public int Next(ulong hash, ref uint at)
     {
         ulong[] entries = _parts[hash >> (64 - PartBits)];
@@ -51,11 +54,12 @@ internal sealed class NameIndex
     }
 
     /// <summary>
-    /// Takes the next step of a scan: gives the entries whose search begins at one place, as half a hash and a page. Places come in the order of their reversed bits, as in Redis's SCAN. So what is there
-    /// all the time is met, also when a part grows meanwhile, or the scan goes on at another copy.
+    /// Performs one step of a scan, which returns the entries that hash to one bucket. Buckets are visited in
+    /// reverse-binary order, as in Redis's SCAN. An entry that exists throughout the scan is therefore returned even if
+    /// a segment grows or the scan continues on another replica.
     /// </summary>
-    /// <param name="cursor">0 at first.</param>
-    /// <param name="found">Gets the entries.</param>
+    /// <param name="cursor">The cursor from the previous call, or 0 to start.</param>
+    /// <param name="found">Receives the entries.</param>
     /// <returns>The next cursor; 0 at the end.</returns>
     public ulong Scan(ulong cursor, List<(uint Hash, int Page)> found)
     {
@@ -88,7 +92,8 @@ internal sealed class NameIndex
         ulong[] entries = _parts[part];
         _counts[part]--;
         uint mask = (uint)entries.Length - 1, hole = Find(entries, Entry(hash, page));
-        // What follows without a gap moves up, if that is not in front of where its search begins.
+        // Backward-shift deletion: move each following entry into the hole, unless that would put it before its first
+        // probe position.
         for (uint at = (hole + 1) & mask; entries[at] != 0; at = (at + 1) & mask)
         {
             if (((at - (uint)entries[at]) & mask) < ((at - hole) & mask))
@@ -99,7 +104,7 @@ internal sealed class NameIndex
         entries[hole] = 0;
     }
 
-    /// <summary>A name went to another page.</summary>
+    /// <summary>Records that a name has moved to another page.</summary>
     public void Move(ulong hash, int from, int to)
     {
         ulong[] entries = _parts[hash >> (64 - PartBits)];
@@ -107,8 +112,8 @@ internal sealed class NameIndex
     }
 
     /// <summary>
-    /// The load limit rises from 72% for the first part to 78% for the last. The parts fill evenly, so with one limit
-    /// they would all be rehashed during the same few commands.
+    /// The load limit rises from 72% for the first segment to 78% for the last. The segments fill evenly, so with a
+    /// common limit they would all be rehashed during the same few commands.
     /// </summary>
     private static bool IsFull(int part, int count, int entries) => count > entries * (184L + part) / 256;
 

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells.Large;
 
-/// <summary>Where one element lies among packed ones that have no header and no deadlines.</summary>
+/// <summary>The position of one element within packed elements that have no header and no expiry times.</summary>
 internal struct PackedElement
 {
     /// <summary>Lengths below this are encoded in one byte.</summary>
@@ -33,10 +33,10 @@ internal struct PackedElement
         return element;
     }
 
-    /// <summary>Of a member of a sorted set.</summary>
+    /// <summary>Returns the score. The element must be a sorted set member.</summary>
     public readonly double Score(ReadOnlySpan<byte> packed) => BinaryPrimitives.ReadDoubleLittleEndian(packed[Start..]);
 
-    /// <summary>Goes on to the element that begins where this one ends. False: none is there, or it is not whole.</summary>
+    /// <summary>Advances to the next element. Returns false at the end, or if the next element is truncated.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext(RowKind kind, ReadOnlySpan<byte> packed)
     {
@@ -60,7 +60,7 @@ internal struct PackedElement
         return true;
     }
 
-    /// <summary>How many elements the bytes are. False: they do not end with the end of one.</summary>
+    /// <summary>Counts the packed elements. Returns false if the bytes do not end at an element boundary.</summary>
     public static bool TryCount(RowKind kind, ReadOnlySpan<byte> packed, out int count)
     {
         PackedElement element = default;

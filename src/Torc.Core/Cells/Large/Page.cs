@@ -1,6 +1,6 @@
 namespace Torc.Core.Cells.Large;
 
-/// <summary>What a <see cref="Branch"/> holds: a page, or another branch.</summary>
+/// <summary>A node of a <see cref="PageTree"/>: either a page or a <see cref="Branch"/>.</summary>
 internal abstract class TreePart
 {
     /// <summary>How much to prefetch for all fields of a page or a branch, which may span two cache lines.</summary>
@@ -8,17 +8,17 @@ internal abstract class TreePart
 
     public Branch? Parent { get; set; }
 
-    /// <summary>Its place in the parent.</summary>
     public int At { get; set; }
 }
 
 /// <summary>
-/// Some neighbouring elements of a large collection, packed as <see cref="ElementReader"/> draws them. It is changed in place. Its memory is the collector's: pages live long and hold no
-/// references, so they cost it next to nothing, and a collection that is dropped needs no visit to each.
+/// A run of adjacent elements of a large collection, packed as <see cref="ElementReader"/> documents, and modified in
+/// place. The buffer is garbage-collected instead of pooled. It is long-lived and holds no references, so it costs the
+/// GC very little, and dropping a collection does not have to visit its pages.
 /// </summary>
 internal sealed class Page(int id) : TreePart
 {
-    /// <summary>A page that gets longer is divided, unless it is one element.</summary>
+    /// <summary>A longer page is split, unless it holds a single element.</summary>
     public const int BytesMax = 1024;
 
     private const int RoomUnitBytes = 128;
@@ -26,10 +26,10 @@ internal sealed class Page(int id) : TreePart
     private byte[] _room = [];
     private bool _isFrozen;
 
-    /// <summary>What the <see cref="NameIndex"/> calls it.</summary>
+    /// <summary>Identifies the page in the <see cref="NameIndex"/>.</summary>
     public int Id { get; } = id;
 
-    /// <summary>Of elements.</summary>
+    /// <summary>The number of elements.</summary>
     public int Count { get; private set; }
 
     public int Length { get; private set; }
@@ -41,7 +41,9 @@ internal sealed class Page(int id) : TreePart
     /// <summary>Loads all its bytes at once, because a search would wait for one cache line after another.</summary>
     public void Prefetch() => CpuCache.Prefetch(_room, Math.Min(Length, BytesMax));
 
-    /// <summary>Its bytes, which stay as they are: the next change moves the page.</summary>
+    /// <summary>
+    /// Returns the page's bytes for a snapshot. The next change copies the buffer instead of modifying it.
+    /// </summary>
     public ReadOnlyMemory<byte> Freeze()
     {
         _isFrozen = true;
@@ -51,7 +53,7 @@ internal sealed class Page(int id) : TreePart
     /// <summary>Allows changes in place again, because no snapshot refers to the bytes.</summary>
     public void Thaw() => _isFrozen = false;
 
-    /// <summary>Puts whole elements in the place of others.</summary>
+    /// <summary>Replaces a range of complete elements.</summary>
     public void Replace(int at, int removedBytes, int removedCount, scoped ReadOnlySpan<byte> added, int addedCount)
     {
         int length = Length - removedBytes + added.Length;

@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// The pages of a large collection in the order of their elements. Each branch counts the elements and bytes in its parts, so a rank, or a place among the bytes, is found in as many
-/// steps as the tree is high. A full branch is divided in two; an empty one goes.
+/// A counted B-tree over the pages of a large collection, in element order. Each branch records the number of elements
+/// and bytes under each child, so finding a rank or a byte offset takes one step per level. A full branch is split in
+/// two, and an empty branch is removed.
 /// </summary>
 internal sealed class PageTree(RowKind kind)
 {
@@ -17,17 +18,17 @@ internal sealed class PageTree(RowKind kind)
     private Page? _recent;
     private int _recentOffset;
 
-    /// <summary>Of elements.</summary>
+    /// <summary>The number of elements.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Of all packed elements, in bytes.</summary>
+    /// <summary>The total length of the packed elements in bytes.</summary>
     public int Length { get; private set; }
 
     public Page? First => _root.Size == 0 ? null : FirstOf(_root);
 
     public Page? Last { get; private set; }
 
-    /// <summary>The page with the element of a rank, which becomes the rank within it.</summary>
+    /// <summary>Returns the page that contains a rank, and makes the rank relative to that page.</summary>
     public Page AtRank(ref int rank)
     {
         if (rank != Count - 1 || Last is not { Count: > 0 } last)
@@ -36,7 +37,7 @@ internal sealed class PageTree(RowKind kind)
         return last;
     }
 
-    /// <summary>The page with a byte, whose place becomes that within it.</summary>
+    /// <summary>Returns the page that contains a byte offset, and makes the offset relative to that page.</summary>
     public Page AtOffset(ref int offset)
     {
         if (_recent is not { } page || (uint)(offset - _recentOffset) >= (uint)page.Length)
@@ -67,7 +68,10 @@ internal sealed class PageTree(RowKind kind)
         }
     }
 
-    /// <summary>Like <see cref="AtOffset"/>, but only prefetches the page, which even a cast would wait for.</summary>
+    /// <summary>
+    /// Like <see cref="AtOffset"/>, but only prefetches the page. It returns the base type because even a cast would
+    /// stall on the cache miss.
+    /// </summary>
     public TreePart PrefetchAtOffset(ref int offset, int height)
     {
         TreePart part = _root;
@@ -80,7 +84,7 @@ internal sealed class PageTree(RowKind kind)
         return part;
     }
 
-    /// <summary>From a byte to the end of its page.</summary>
+    /// <summary>Returns the bytes from an offset to the end of its page.</summary>
     public ReadOnlySpan<byte> From(int offset)
     {
         Page page = AtOffset(ref offset);
@@ -96,7 +100,7 @@ internal sealed class PageTree(RowKind kind)
         return pieces;
     }
 
-    /// <summary>Elements and bytes in front of a page.</summary>
+    /// <summary>Returns the number of elements and bytes before a page.</summary>
     public static (int Rank, int Offset) PlaceOf(Page page)
     {
         int rank = 0, offset = 0;
@@ -123,7 +127,7 @@ internal sealed class PageTree(RowKind kind)
         return offset;
     }
 
-    /// <summary>The page behind another.</summary>
+    /// <summary>Returns the following page, or null after the last page.</summary>
     public static Page? Next(Page page)
     {
         for (TreePart part = page; part.Parent is { } branch; part = branch)
@@ -134,7 +138,10 @@ internal sealed class PageTree(RowKind kind)
         return null;
     }
 
-    /// <summary>Of a sorted set: the last page whose first member is not behind a score and a name. The first page, when there is none.</summary>
+    /// <summary>
+    /// For a sorted set, returns the last page whose first member does not sort after a score and a name, or the first
+    /// page if there is no such page.
+    /// </summary>
     public Page Search(double score, scoped ReadOnlySpan<byte> name)
     {
         TreePart part = _root;
@@ -156,7 +163,9 @@ internal sealed class PageTree(RowKind kind)
         return (Page)part;
     }
 
-    /// <summary>Puts an empty page behind another one; with none, in front of all.</summary>
+    /// <summary>
+    /// Inserts an empty page after another page, or at the start if <paramref name="after"/> is null.
+    /// </summary>
     public void Insert(Page? after, Page page)
     {
         Branch branch = after?.Parent ?? _root;
@@ -170,7 +179,7 @@ internal sealed class PageTree(RowKind kind)
             Last = page;
     }
 
-    /// <summary>Takes an empty page out.</summary>
+    /// <summary>Removes an empty page.</summary>
     public void Remove(Page page)
     {
         _recent = null;
@@ -196,7 +205,7 @@ internal sealed class PageTree(RowKind kind)
             Last = _root.Size == 0 ? null : LastOf(_root);
     }
 
-    /// <summary>A page has changed.</summary>
+    /// <summary>Adds the change in a page's element count and length to the totals of its ancestors.</summary>
     public void Update(Page page, int count, int length)
     {
         if (page != _recent && page != Last)
@@ -234,7 +243,10 @@ internal sealed class PageTree(RowKind kind)
         return (Page)part;
     }
 
-    /// <summary>Equal scores are ordered by names, which are on the pages. Either half may be searched next.</summary>
+    /// <summary>
+    /// Prefetches both possible next probes of the binary search, because equal scores are ordered by name and the
+    /// names are on the pages.
+    /// </summary>
     private static void PrefetchNextProbes(Branch branch, int low, int middle, int high)
     {
         CpuCache.Prefetch(branch.Parts[(low + middle) >>> 1], TreePart.ObjectBytes);
@@ -262,7 +274,9 @@ internal sealed class PageTree(RowKind kind)
         branch.Insert(at, part);
     }
 
-    /// <summary>Makes room. What grows at its end leaves full branches behind.</summary>
+    /// <summary>
+    /// Splits a full branch. An insert at the end moves only the last child, so appends leave nearly full branches.
+    /// </summary>
     private Branch Divide(Branch branch, int at)
     {
         int from = at == branch.Size ? branch.Size - 1 : branch.Size / 2;
@@ -285,7 +299,9 @@ internal sealed class PageTree(RowKind kind)
         return other;
     }
 
-    /// <summary>What was divided has its halves in two branches now: so much of one is in the other.</summary>
+    /// <summary>
+    /// Transfers counts between ancestors after a split whose halves ended up under different parents.
+    /// </summary>
     private static void MoveUp(Branch from, Branch to, int count, int length)
     {
         for (; from != to; (from, to) = (from.Parent!, to.Parent!))

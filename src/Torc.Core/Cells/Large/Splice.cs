@@ -1,13 +1,18 @@
 namespace Torc.Core.Cells.Large;
 
-/// <summary>One element that goes, comes, or is replaced where it lies, while a <see cref="LargeEdit"/> is put together.</summary>
-/// <param name="Offset">In the row as it is.</param>
-/// <param name="Removed">Bytes that go.</param>
-/// <param name="Start">Of what comes, among all that comes.</param>
-/// <param name="Length">Of what comes.</param>
+/// <summary>
+/// The removal, insertion or replacement of one element, collected while building a <see cref="LargeEdit"/>.
+/// </summary>
+/// <param name="Offset">The offset in the unedited content.</param>
+/// <param name="Removed">The number of bytes to remove.</param>
+/// <param name="Start">The offset of the new element in the buffer of all new elements.</param>
+/// <param name="Length">The length of the new element, or 0 for a removal.</param>
 internal readonly record struct Splice(long Offset, int Removed, int Start, int Length)
 {
-    /// <summary>Adds them to an edit in the order of their places. At one place what comes is in front, in the order of the set or as it came.</summary>
+    /// <summary>
+    /// Adds the splices to an edit in offset order. At equal offsets, insertions come before removals, and are ordered
+    /// by the collection's sort order if it has one, or else as they were added.
+    /// </summary>
     public static void Replace(LargeEdit edit, ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
     {
         if (splices.Count > 1)

@@ -3,8 +3,9 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// The elements that a hash or a set had when it was told to take <see cref="NameOrder"/>. Paging sorts them on the
-/// way, which saves loading the row again. They no longer change, because later edits wait in the journal.
+/// The elements that a hash or a set had when a write switched it to <see cref="NameOrder"/>. The conversion to paged
+/// trees sorts them from here, which saves reloading the row. They no longer change, because later edits wait in the
+/// journal.
 /// </summary>
 public sealed class UnsortedContent
 {
@@ -19,10 +20,10 @@ public sealed class UnsortedContent
         JournalBytes = journal.JournalBytes;
     }
 
-    /// <summary>The header with the flag.</summary>
+    /// <summary>The value's header, with the name order flag set.</summary>
     public byte[] Header { get; }
 
-    /// <summary>The journal's length up to that change.</summary>
+    /// <summary>The journal's length just after the write that switched the order.</summary>
     public long JournalBytes { get; }
 
     public long MemoryBytes => _content.MemoryBytes;

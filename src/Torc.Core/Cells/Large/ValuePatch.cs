@@ -4,12 +4,14 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// How a value differs from the one before, whatever version, deadline and names of changes its row has. It fits a row in one piece and a <see cref="LargeRow"/> alike.
+/// Describes a change to a value, independently of the row's version, expiry time and request IDs. It applies to both a
+/// contiguous row and a <see cref="LargeRow"/>.
 /// <code>
-///  patch    bytes of the splices u32 | splices | the new header
-///  splice   offset | bytes removed | length u32 | bytes added          the first two are wide numbers
+///  patch    length of the splices u32 | splices | the new header
+///  splice   offset | bytes removed | length u32 | bytes added          the first two use WideNumber
 /// </code>
-/// The header is what a value has in front of its elements or blocks. Offsets count from its end in the old value, and grow.
+/// The header is the part of a value before its elements or blocks. Offsets are in ascending order, and are relative to
+/// the end of the header in the old value.
 /// </summary>
 public ref struct ValuePatch
 {
@@ -30,18 +32,18 @@ public ref struct ValuePatch
 
     internal ReadOnlySpan<byte> Added { get; private set; }
 
-    /// <summary>Bytes of the header that a value begins with.</summary>
+    /// <summary>Returns the length of a value's header.</summary>
     public static int HeaderBytesOf(RowKind kind, ReadOnlySpan<byte> value) =>
         kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).Bytes : new ElementReader(kind, value, 0).End;
 
-    /// <summary>The patch that leaves the value of a row as it is.</summary>
+    /// <summary>Returns a patch that leaves the row's value unchanged.</summary>
     public static byte[] Keeping(in RowView row)
     {
         ReadOnlySpan<byte> value = row.WithoutElements.Value;
         return [0, 0, 0, 0, .. value[..HeaderBytesOf(row.Kind, value)]];
     }
 
-    /// <summary>Appends what a patch makes of a value that lies in one piece.</summary>
+    /// <summary>Applies a patch to a contiguous value, and appends the result to a buffer.</summary>
     public static void Apply(RowKind kind, ReadOnlySpan<byte> value, ReadOnlySpan<byte> patch, ByteWriter to)
     {
         var splices = new ValuePatch(patch);
@@ -70,13 +72,16 @@ public ref struct ValuePatch
     }
 }
 
-/// <summary>Writes a <see cref="ValuePatch"/>: what is written to <see cref="Splice"/>'s result comes in that splice, and what is written to <see cref="Header"/>'s is the header.</summary>
+/// <summary>
+/// Writes a <see cref="ValuePatch"/>. For each splice, call <see cref="Splice"/> and write the new bytes to the
+/// returned writer. Finally, call <see cref="Header"/> and write the new header.
+/// </summary>
 public struct PatchWriter
 {
     private readonly ByteWriter _to;
     private readonly int _start;
-    private int _addedAt; // of the open splice
-    private long _gained; // by all splices before it, less what it removes
+    private int _addedAt; // the offset at which the current splice's new bytes start
+    private long _gained; // net bytes added by the earlier splices, minus those that the current splice removes
 
     public PatchWriter(ByteWriter to)
     {
@@ -84,7 +89,7 @@ public struct PatchWriter
         (_to, _start, _addedAt) = (to, to.Length, to.Length);
     }
 
-    /// <summary>By how many bytes the splices so far make the value longer.</summary>
+    /// <summary>The net number of bytes that the splices so far add to the value.</summary>
     public readonly long Gained => _gained + _to.Length - _addedAt;
 
     public ByteWriter Splice(long offset, long removed)
@@ -98,7 +103,10 @@ public struct PatchWriter
         return _to;
     }
 
-    /// <summary>Splices that make some bytes out of others, which begin at an offset.</summary>
+    /// <summary>
+    /// Writes the splices that turn <paramref name="before"/>, which starts at an offset, into
+    /// <paramref name="after"/>.
+    /// </summary>
     public void Differing(long offset, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
         using var difference = new ByteWriter();
@@ -124,5 +132,6 @@ public struct PatchWriter
         return _to;
     }
 
-    private readonly void SetLengthBefore(int start) => BinaryPrimitives.WriteInt32LittleEndian(_to.Patch(start - sizeof(int), sizeof(int)), _to.Length - start);
+    private readonly void SetLengthBefore(int start) =>
+        BinaryPrimitives.WriteInt32LittleEndian(_to.Patch(start - sizeof(int), sizeof(int)), _to.Length - start);
 }

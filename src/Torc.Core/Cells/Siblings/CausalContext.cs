@@ -1,14 +1,15 @@
 namespace Torc.Core.Cells.Siblings;
 
 /// <summary>
-/// A version vector: which values of a key somebody has seen. For each coordinator the stamp of its latest one, which stands for its earlier ones too.
+/// A version vector that records which values of a key have been seen. For each coordinator (actor), it holds the
+/// timestamp of the latest write seen, which implies all earlier ones. A dot is the version of a single write.
 /// <code>| count varint | each: actor u64, stamp u64 |</code>
 /// </summary>
 public sealed class CausalContext
 {
     private readonly SortedDictionary<ulong, ulong> _stamps = [];
 
-    /// <summary>No value that it covers is above it.</summary>
+    /// <summary>The greatest version that this context covers.</summary>
     public Version Newest { get; private set; }
 
     public bool Covers(Version dot) => _stamps.TryGetValue(dot.ActorValue, out ulong stamp) && stamp >= dot.Stamp;
@@ -25,7 +26,9 @@ public sealed class CausalContext
             Add(new Version(stamp, actor));
     }
 
-    /// <summary>Adds what <see cref="Write"/> wrote; the reader tells whether it was that.</summary>
+    /// <summary>
+    /// Merges in a context that <see cref="Write"/> encoded. Truncated input marks the reader as failed.
+    /// </summary>
     public void Read(ref ByteReader from)
     {
         for (ulong left = Varint.Read(ref from); left > 0; left--)
@@ -37,8 +40,10 @@ public sealed class CausalContext
         }
     }
 
-    /// <param name="to">Gets the bytes.</param>
-    /// <param name="rowBase">What lies below it is gone anyway, and left out.</param>
+    /// <param name="to">Receives the encoded context.</param>
+    /// <param name="rowBase">
+    /// The version of the row's last full overwrite. Older entries are omitted, because their values are gone.
+    /// </param>
     public void Write(ByteWriter to, Version rowBase)
     {
         KeyValuePair<ulong, ulong>[] kept = [.. _stamps.Where(entry => new Version(entry.Value, entry.Key) >= rowBase)];

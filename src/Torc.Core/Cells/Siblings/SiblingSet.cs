@@ -1,12 +1,16 @@
-// The concurrent values of a key, by dotted version vectors (Preguiça et al., 2010).
+// Tracks the concurrent values (siblings) of a key with dotted version vectors (Preguiça et al., 2010).
 //
-// A value is named by the version of its write, its dot. Each coordinator has a cell of its own in the row, with the values that it wrote and all that it knows to be replaced. Nobody else
-// writes that cell, so merging takes the latest of each. A value counts unless the base or some cell covers its dot.
+// A value is identified by its dot, which is the version of its write. Each coordinator (actor) has its own cell, a
+// separately versioned part of the row, with the values that it wrote and a version vector of the values that it knows
+// to be replaced. No other node adds to that cell, so a merge takes the latest version of each cell. A value is live
+// unless its dot is covered by the row's base (its last full overwrite) or by any cell's vector.
 //
-//   cell of kind Sibling  | sub-key: actor u64, big-endian | value: what is replaced (CausalContext), then each value: dot 16, varint length, bytes |
+//   cell of kind Sibling  | sub-key: actor u64, big-endian |
+//                         | value: replaced values (CausalContext), then for each value: dot 16, varint length, bytes |
 //
-// Who finds nothing left in another's cell deletes it at the least version above it, which hits no later write of its owner. The row's string cell has the newest value once more: so every
-// command that reads strings finds the same one on every copy.
+// A coordinator that finds no live value in another coordinator's cell deletes that cell with the next higher version,
+// which cannot supersede a later write by its owner. The row's string cell duplicates the newest value, so ordinary
+// string commands read the same value on every replica.
 
 using System.Buffers.Binary;
 
@@ -15,7 +19,7 @@ namespace Torc.Core.Cells.Siblings;
 /// <summary>One of the values of a key, and the version of its write.</summary>
 public readonly record struct Sibling(Version Dot, byte[] Value);
 
-/// <summary>What a row of a string holds, taken out of its cells.</summary>
+/// <summary>The decoded siblings of a string's row.</summary>
 public sealed class SiblingSet
 {
     private readonly CausalContext _replaced = new();
@@ -23,16 +27,22 @@ public sealed class SiblingSet
     private readonly List<Sibling> _plain = []; // the string cell, if no other cell has its value
     private RowHead _head;
 
-    /// <param name="Version">Of the cell.</param>
-    /// <param name="Bytes">Null: it was deleted.</param>
-    /// <param name="Values">Those that are replaced included.</param>
+    /// <param name="Version">The cell's version.</param>
+    /// <param name="Bytes">The cell's encoded value, or null for a tombstone.</param>
+    /// <param name="Values">The values in the cell, including replaced ones.</param>
     private sealed record Cell(Version Version, byte[]? Bytes, List<Sibling> Values);
 
-    /// <summary>Oldest first.</summary>
-    public List<Sibling> Values => [.. _cells.Values.SelectMany(static cell => cell.Values).Concat(_plain).Where(Counts).DistinctBy(static value => value.Dot).OrderBy(static value => value.Dot)];
+    /// <summary>The live values, oldest first.</summary>
+    public List<Sibling> Values =>
+    [
+        .. _cells.Values.SelectMany(static cell => cell.Values).Concat(_plain).Where(Counts)
+            .DistinctBy(static value => value.Dot).OrderBy(static value => value.Dot)
+    ];
 
-    /// <param name="row">Of a string, or of none.</param>
-    /// <param name="isLive">Else the key begins anew, above the row.</param>
+    /// <param name="row">The row of a string or of a missing key.</param>
+    /// <param name="isLive">
+    /// Whether the key exists. If not, the set starts empty, with a base that supersedes the row.
+    /// </param>
     public static SiblingSet Of(in RowView row, bool isLive)
     {
         var set = new SiblingSet { _head = isLive ? row.Head : new RowHead(row.MaxVersion, row.MaxVersion.Next, RowKind.String, Version.None, 0) };
@@ -49,7 +59,9 @@ public sealed class SiblingSet
         return set;
     }
 
-    /// <summary>Writes a row that holds these values and no other, the last as the newest. Gives its version.</summary>
+    /// <summary>
+    /// Writes a row with exactly these values, ordered from oldest to newest, and returns its version.
+    /// </summary>
     public static Version WriteAnew(ByteWriter to, Version stamp, IEnumerable<byte[]> values, long deadlineMs)
     {
         var set = new SiblingSet { _head = new RowHead(stamp, stamp, RowKind.String, deadlineMs == 0 ? Version.None : stamp, deadlineMs) };
@@ -59,7 +71,7 @@ public sealed class SiblingSet
         return dot;
     }
 
-    /// <summary>What a client has seen that was told all values.</summary>
+    /// <summary>Writes the causal context of a client that has read all current values.</summary>
     public void WriteContext(ByteWriter to)
     {
         var seen = new CausalContext();
@@ -68,12 +80,18 @@ public sealed class SiblingSet
         seen.Write(to, _head.Base);
     }
 
-    /// <summary>The values that a writer has seen count no more.</summary>
+    /// <summary>Marks the values that a writer has seen as replaced.</summary>
     public void Replace(CausalContext seen) => _replaced.Add(seen);
 
-    /// <summary>Writes all of the row with one more value: so a copy that has a value has all that came before it.</summary>
-    /// <param name="to">Gets the row.</param>
-    /// <param name="added">Its dot is above the row and all that was replaced, and its actor is the coordinator.</param>
+    /// <summary>
+    /// Writes the entire row with one more value, so that a replica that receives the value also receives its causal
+    /// history.
+    /// </summary>
+    /// <param name="to">Receives the row.</param>
+    /// <param name="added">
+    /// The new value. Its dot must be newer than the row and all replaced values, and its actor must be the
+    /// coordinator.
+    /// </param>
     public void WriteWith(ByteWriter to, Sibling added)
     {
         ulong actor = added.Dot.ActorValue;

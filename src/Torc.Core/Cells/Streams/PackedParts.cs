@@ -4,16 +4,17 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Cells.Streams;
 
 /// <summary>
-/// Reads the parts of a packed stream one behind the other. Bytes that are none, or end too early, are an error and never a read behind them.
+/// Reads the fields of a packed stream in sequence. It throws on malformed or truncated input instead of reading out of
+/// bounds.
 /// </summary>
-/// <remarks>A number is LEB128 like those of rows, but has all 64 bits: ids need them.</remarks>
+/// <remarks>Numbers are LEB128 varints as in rows, but may use all 64 bits, which stream IDs need.</remarks>
 internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
 {
     internal const int NumberBytesMax = 10;
 
     private readonly ReadOnlySpan<byte> _packed = packed;
 
-    /// <summary>Where the next part begins.</summary>
+    /// <summary>The offset of the next field.</summary>
     public int At { get; private set; } = at;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -32,7 +33,9 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
         throw Malformed();
     }
 
-    /// <summary>How many things follow: each takes a byte at least.</summary>
+    /// <summary>
+    /// Reads an item count. It cannot exceed the remaining length, because each item takes at least one byte.
+    /// </summary>
     public int Count()
     {
         ulong count = Number();
@@ -41,10 +44,10 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
 
     public StreamId Id() => new(Number(), Number());
 
-    /// <summary>A number, and so many bytes.</summary>
+    /// <summary>Reads bytes with a varint length prefix.</summary>
     public ReadOnlySpan<byte> Bytes() => Take(Count());
 
-    /// <summary>The same, with a length in four bytes: one that was known when all was written.</summary>
+    /// <summary>Reads bytes with a u32 length prefix, whose fixed width lets the writer fill it in afterward.</summary>
     public ReadOnlySpan<byte> LongBytes() => Take(FixedNumber());
 
     public int FixedNumber()
@@ -66,7 +69,7 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
     internal static InvariantException Malformed() => new("a stream cannot be decoded");
 }
 
-/// <summary>Writes what <see cref="PackedParts"/> reads.</summary>
+/// <summary>Writes the fields that <see cref="PackedParts"/> reads.</summary>
 internal static class PackedPartsWriter
 {
     public static void Number(this ByteWriter to, ulong number)
@@ -89,7 +92,7 @@ internal static class PackedPartsWriter
         to.Write(bytes);
     }
 
-    /// <summary>Room for a number that is known later.</summary>
+    /// <summary>Reserves a u32 to be filled in later, and returns its offset.</summary>
     public static int ReserveNumber(this ByteWriter to)
     {
         to.WriteUInt32(0);
@@ -98,6 +101,6 @@ internal static class PackedPartsWriter
 
     public static void SetNumber(this ByteWriter to, int at, int number) => BinaryPrimitives.WriteUInt32LittleEndian(to.Patch(at, sizeof(uint)), (uint)number);
 
-    /// <summary>Makes a reserved number say how many bytes came behind it.</summary>
+    /// <summary>Sets a reserved u32 to the number of bytes that have been written after it.</summary>
     public static void SetLength(this ByteWriter to, int at) => to.SetNumber(at, to.Length - at - sizeof(uint));
 }

@@ -1,13 +1,19 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>Some entries that lie side by side (<see cref="StreamView"/> draws them). Whoever looks for an id passes over whole blocks.</summary>
+/// <summary>
+/// A run of consecutive stream entries, in the format that <see cref="StreamView"/> documents. A search by ID skips
+/// entire blocks.
+/// </summary>
 internal readonly ref struct StreamBlock
 {
-    /// <summary>A block takes no more entries, removed ones included, and no more bytes: the limits of Redis, whose <c>~</c> trims by whole blocks.</summary>
+    /// <summary>
+    /// The limits on a block's entries (including deleted ones) and bytes. They match Redis, because approximate
+    /// trimming with <c>~</c> removes entire blocks.
+    /// </summary>
     public const int EntriesMax = 100, BytesMax = 4096;
 
-    /// <param name="bytes">Begin with the block.</param>
-    /// <param name="start">Where it lies among the blocks.</param>
+    /// <param name="bytes">Bytes that start with the block.</param>
+    /// <param name="start">The block's offset from the start of the first block.</param>
     public StreamBlock(ReadOnlySpan<byte> bytes, long start)
     {
         Start = start;
@@ -23,29 +29,31 @@ internal readonly ref struct StreamBlock
 
     public ReadOnlySpan<byte> Bytes { get; }
 
-    /// <summary>Where it lies among the blocks.</summary>
+    /// <summary>The block's offset from the start of the first block.</summary>
     public long Start { get; }
 
     public long End => Start + Bytes.Length;
 
-    /// <summary>Entries in it.</summary>
+    /// <summary>The number of live entries.</summary>
     public int Count { get; }
 
-    /// <summary>Entries that were in it and are gone.</summary>
+    /// <summary>The number of entries that were deleted from the block.</summary>
     public int Removed { get; }
 
-    /// <summary>Behind the numbers that change.</summary>
+    /// <summary>
+    /// The offset just after the block's length and entry counts, which every edit of the block rewrites.
+    /// </summary>
     public long RestStart { get; }
 
-    /// <summary>Of the entry that began it. No id in it is lower.</summary>
+    /// <summary>The ID of the block's original first entry, which is a lower bound for all its IDs.</summary>
     public StreamId FirstId { get; }
 
-    /// <summary>The names that its entries share.</summary>
+    /// <summary>The packed field names that the block's entries share.</summary>
     public ReadOnlySpan<byte> Names { get; }
 
     public long EntriesStart { get; }
 
-    /// <summary>Whether one more entry belongs here, and not into a block of its own.</summary>
+    /// <summary>Whether a new entry fits in this block. If not, it starts a new block.</summary>
     public bool Takes(NewStreamFields fields, int entriesMax) =>
         (entriesMax == 0 || Count + Removed < entriesMax)
         && End - Start + fields.Names.Length + fields.Values.Length < BytesMax;

@@ -2,7 +2,9 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>The blocks of a stream, in one piece or in pages. A block is named by where it begins among them.</summary>
+/// <summary>
+/// The blocks of a stream, stored contiguously or in pages. A block is identified by its byte offset.
+/// </summary>
 internal readonly ref struct StreamBlocks
 {
     private readonly ReadOnlySpan<byte> _packed;
@@ -21,7 +23,7 @@ internal readonly ref struct StreamBlocks
 
     public int Count => _large?.BlockCount ?? Indexed._starts!.Count;
 
-    /// <summary>The same for who searches many times: blocks in one piece are walked once.</summary>
+    /// <summary>The same blocks with an index of their offsets, for callers that search repeatedly.</summary>
     public StreamBlocks Indexed
     {
         get
@@ -37,7 +39,7 @@ internal readonly ref struct StreamBlocks
 
     public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.From(start), start);
 
-    /// <summary>The last block that does not begin above an id; the first when all do.</summary>
+    /// <summary>Returns the last block whose first ID is at most the given ID, or else the first block.</summary>
     public long Find(StreamId id)
     {
         if (id == StreamId.Zero)
@@ -58,7 +60,7 @@ internal readonly ref struct StreamBlocks
         return found;
     }
 
-    /// <summary>The block in front of one that is not the first.</summary>
+    /// <summary>Returns the previous block. The given block must not be the first.</summary>
     public long Before(long start) => Find(At(start).FirstId.Previous);
 
     /// <summary>See <see cref="BlockContent.MeasurePrefix"/>.</summary>

@@ -1,9 +1,14 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>Packs a stream that comes as a whole, entry by entry and with its groups. To add each entry by <see cref="StreamEdit"/> would copy all before it every time.</summary>
+/// <summary>
+/// Packs an entire stream from its entries and consumer groups. Adding the entries one by one with
+/// <see cref="StreamEdit"/> would copy all earlier entries each time.
+/// </summary>
 public sealed class StreamBuilder : IDisposable
 {
-    /// <summary>A block of Redis's default size always fits, although numbers take more bytes here.</summary>
+    /// <summary>
+    /// Large enough for any block of Redis's default size, although Torc's encoding of numbers is longer.
+    /// </summary>
     private const int BlockBytesMax = 4 * StreamBlock.BytesMax;
 
     private readonly ByteWriter _blocks = new(), _entries = new();
@@ -14,10 +19,10 @@ public sealed class StreamBuilder : IDisposable
 
     public int Count { get; private set; }
 
-    /// <summary>Of the last entry that was added.</summary>
+    /// <summary>The ID of the last entry that was added.</summary>
     public StreamId LastId { get; private set; }
 
-    /// <summary>Adds an entry behind the others; false when its id is not above theirs.</summary>
+    /// <summary>Appends an entry. Returns false unless its ID is greater than all earlier IDs.</summary>
     public bool TryAdd(StreamId id, NewStreamFields fields)
     {
         if (id <= LastId)
@@ -39,7 +44,7 @@ public sealed class StreamBuilder : IDisposable
         return true;
     }
 
-    /// <summary>Adds a group, which is not needed any more then; false when there is one of its name.</summary>
+    /// <summary>Packs a consumer group and disposes it. Returns false if the name is a duplicate.</summary>
     public bool TryAddGroup(ReadOnlySpan<byte> name, StreamGroup group)
     {
         using var packed = new ByteWriter();
@@ -51,7 +56,15 @@ public sealed class StreamBuilder : IDisposable
     public void Pack(ByteWriter to, StreamId lastId, StreamId removedId, long added)
     {
         EndBlock();
-        new StreamHeader { BlocksLength = _blocks.Length, LastBlock = _lastBlock, Count = Count, Added = added, LastId = lastId, RemovedId = removedId }.Write(to);
+        new StreamHeader
+        {
+            BlocksLength = _blocks.Length,
+            LastBlock = _lastBlock,
+            Count = Count,
+            Added = added,
+            LastId = lastId,
+            RemovedId = removedId
+        }.Write(to);
         to.Write(_blocks.Written);
         to.Number((ulong)_groups.Count);
         foreach ((byte[] name, byte[] group) in _groups)
@@ -76,7 +89,10 @@ public sealed class StreamBuilder : IDisposable
         _entries.Dispose();
     }
 
-    /// <summary>Ends a block where the original has a boundary, because trimming depends on the boundaries.</summary>
+    /// <summary>
+    /// Ends the current block. A copy of a stream should keep the original block boundaries, because trimming depends
+    /// on them.
+    /// </summary>
     /// <param name="removed">The number of deleted entries, which still count toward the block's limit.</param>
     public void EndBlock(int removed = 0)
     {

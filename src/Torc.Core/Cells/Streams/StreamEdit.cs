@@ -3,28 +3,31 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>What XADD and XTRIM take off the front of a stream.</summary>
-/// <param name="CountMax">Entries that may stay, unless it goes by ids.</param>
-/// <param name="From">The least id that stays, if it goes by ids.</param>
-/// <param name="ByWholeBlocks">What is left of a block stays: cheap, and never too much.</param>
-/// <param name="RemovedMax">0 for any number.</param>
+/// <summary>The trimming options of XADD and XTRIM.</summary>
+/// <param name="CountMax">MAXLEN: the number of entries to keep, or null to trim by ID.</param>
+/// <param name="From">MINID: the lowest ID to keep when trimming by ID.</param>
+/// <param name="ByWholeBlocks">
+/// Approximate trimming (~): removes only entire blocks, which is cheaper but may keep extra entries.
+/// </param>
+/// <param name="RemovedMax">LIMIT: the maximum number of entries to remove, or 0 for no limit.</param>
 public readonly record struct StreamTrim(long? CountMax, StreamId From, bool ByWholeBlocks, long RemovedMax);
 
 /// <summary>
-/// One change of a stream: entries that go, one that comes, a group that is another. It notes them, and then writes what differs as a <see cref="ValuePatch"/>.
+/// Collects one command's changes to a stream (removed entries, a new entry, and modified consumer groups), and then
+/// writes them as a <see cref="ValuePatch"/>.
 /// </summary>
 public ref struct StreamEdit
 {
-    /// <summary>Entries side by side that go.</summary>
+    /// <summary>A run of adjacent entries to remove.</summary>
     private readonly record struct Gap(long Block, long Start, long End, int Entries);
 
     private readonly StreamBlocks _blocks;
     private readonly ReadOnlySpan<byte> _groups;
     private readonly long _lastBlock;
-    private long _kept; // where the blocks begin that stay
-    private List<Gap>? _gaps; // in their order
+    private long _kept; // the offset of the first block that is not trimmed
+    private List<Gap>? _gaps; // in ascending order
     private NewStreamFields? _added;
-    private bool _isInLastBlock; // the added entry
+    private bool _isInLastBlock; // whether the new entry is appended to the existing last block
     private StreamGroup? _group;
     private ReadOnlySpan<byte> _groupName;
     private bool _changesGroup;
@@ -40,7 +43,7 @@ public ref struct StreamEdit
         RemovedId = stream.RemovedId;
     }
 
-    /// <summary>Entries there are now.</summary>
+    /// <summary>The number of entries after the changes so far.</summary>
     public int Count { readonly get; private set; }
 
     public long Added { readonly get; set; }
@@ -55,7 +58,10 @@ public ref struct StreamEdit
     /// <summary>Replaces the section of <see cref="StreamProducers"/>.</summary>
     public ByteWriter? Producers { readonly get; init; }
 
-    /// <summary>Adds an entry, above all that ever were there. A limit of 0 limits only a block's bytes.</summary>
+    /// <summary>
+    /// Adds an entry, whose ID must be above <see cref="LastId"/>. If the entry limit is 0, blocks are limited only by
+    /// size.
+    /// </summary>
     public void Add(StreamId id, NewStreamFields fields, int blockEntriesMax = StreamBlock.EntriesMax)
     {
         Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
@@ -66,8 +72,8 @@ public ref struct StreamEdit
         LastId = id;
     }
 
-    /// <summary>Removes entries from the front; perhaps also the one that was just added.</summary>
-    /// <returns>How many.</returns>
+    /// <summary>Removes the oldest entries, which may include the entry that was just added.</summary>
+    /// <returns>The number of entries removed.</returns>
     public int Trim(in StreamTrim trim)
     {
         int before = Count;
@@ -96,8 +102,8 @@ public ref struct StreamEdit
         return before - Count;
     }
 
-    /// <summary>Removes entries by their ids, which it sorts.</summary>
-    /// <returns>How many there were.</returns>
+    /// <summary>Removes entries by ID. The IDs are sorted in place.</summary>
+    /// <returns>The number of entries removed.</returns>
     public int Remove(scoped Span<StreamId> ids)
     {
         Check.That(_added is null && _kept == 0 && _gaps is null);
@@ -118,7 +124,7 @@ public ref struct StreamEdit
         return _gaps.Count;
     }
 
-    /// <summary>The group of this name is this one from now on; null: there is none.</summary>
+    /// <summary>Creates or replaces a consumer group, or deletes it if <paramref name="group"/> is null.</summary>
     public void SetGroup(ReadOnlySpan<byte> name, StreamGroup? group)
     {
         Check.That(!_changesGroup && References is null);
@@ -143,10 +149,18 @@ public ref struct StreamEdit
         {
             patch.Splice(0, 0).Number(0);
         }
-        new StreamHeader { BlocksLength = length, LastBlock = last, Count = Count, Added = Added, LastId = LastId, RemovedId = RemovedId }.Write(patch.Header());
+        new StreamHeader
+        {
+            BlocksLength = length,
+            LastBlock = last,
+            Count = Count,
+            Added = Added,
+            LastId = LastId,
+            RemovedId = RemovedId
+        }.Write(patch.Header());
     }
 
-    /// <summary>Of the last entry in a block.</summary>
+    /// <summary>Returns the ID of a block's last entry.</summary>
     private static StreamId LastOf(in StreamBlock block)
     {
         var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
@@ -228,7 +242,7 @@ public ref struct StreamEdit
             _gaps = [new Gap(block.Start, block.EntriesStart, end, removed)];
     }
 
-    /// <returns>Where the last block begins.</returns>
+    /// <returns>The new offset of the last block.</returns>
     private readonly long PatchBlocks(ref PatchWriter patch, ByteWriter scratch)
     {
         ReadOnlySpan<Gap> gaps = CollectionsMarshal.AsSpan(_gaps);
@@ -257,7 +271,7 @@ public ref struct StreamEdit
         return last;
     }
 
-    /// <summary>False: nothing is left of it.</summary>
+    /// <summary>Writes the splices for one block. Returns false if the block becomes empty and is removed.</summary>
     private readonly bool TryPatchBlock(ref PatchWriter patch, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added, ByteWriter entry)
     {
         int removed = 0, restBytes = (int)(block.End - block.RestStart);

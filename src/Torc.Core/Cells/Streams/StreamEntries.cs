@@ -1,6 +1,6 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>Visits the entries of a stream from one id to another, both included, in their order.</summary>
+/// <summary>Iterates over the entries of a stream in an inclusive range of IDs, in ascending order.</summary>
 public ref struct StreamEntries
 {
     private readonly StreamBlocks _blocks;
@@ -14,7 +14,7 @@ public ref struct StreamEntries
         (_from, _to, End) = (from, to, blocks.Find(from));
     }
 
-    /// <summary>Those of one block.</summary>
+    /// <summary>Iterates over the entries of a single block.</summary>
     internal StreamEntries(StreamBlock block, StreamId from, StreamId to)
     {
         _block = block;
@@ -25,12 +25,12 @@ public ref struct StreamEntries
 
     public readonly StreamFields Fields => new(_names, _values);
 
-    /// <summary>Where the entry lies among the blocks.</summary>
+    /// <summary>The current entry's offset from the start of the stream's first block.</summary>
     internal long Start { readonly get; private set; }
 
     internal long End { readonly get; private set; }
 
-    /// <summary>Where its block begins.</summary>
+    /// <summary>The offset of the current entry's block.</summary>
     internal readonly long Block => _block.Start;
 
     public bool MoveNext()
@@ -49,7 +49,7 @@ public ref struct StreamEntries
         return false;
     }
 
-    /// <summary>How many there are to come, up to a number.</summary>
+    /// <summary>Counts the remaining entries, up to a limit.</summary>
     public readonly int CountUpTo(int countMax)
     {
         StreamEntries rest = this;
@@ -59,7 +59,7 @@ public ref struct StreamEntries
         return count;
     }
 
-    /// <summary>Goes to an entry of the same block that was visited before.</summary>
+    /// <summary>Moves to the entry at an offset, which must be in the current block.</summary>
     internal void ReadAt(long start)
     {
         Start = start;
@@ -81,7 +81,7 @@ public ref struct StreamEntries
     }
 }
 
-/// <summary>The same from the last entry to the first.</summary>
+/// <summary>Like <see cref="StreamEntries"/>, but in descending order.</summary>
 public ref struct StreamEntriesBackwards
 {
     private const int None = -1;
@@ -89,8 +89,8 @@ public ref struct StreamEntriesBackwards
     private readonly StreamBlocks _blocks;
     private readonly StreamId _from, _to;
     private readonly List<long> _entriesLeft = [];
-    private StreamEntries _entry; // of the present block
-    private long _next; // block
+    private StreamEntries _entry; // the reader of the current block
+    private long _next; // the offset of the next block to visit, or None
 
     internal StreamEntriesBackwards(StreamBlocks blocks, StreamId from, StreamId to)
     {

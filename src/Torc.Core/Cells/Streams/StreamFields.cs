@@ -1,12 +1,15 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>The fields of an entry with their values, in the order in which they were given. Names lie apart from values, so that entries with the same names can share them.</summary>
+/// <summary>
+/// Iterates over a stream entry's fields in their original order. Names are stored separately from values, so that
+/// entries with the same field names can share them.
+/// </summary>
 public ref struct StreamFields
 {
     private PackedParts _names, _values;
 
-    /// <param name="names">Their number, and each with its length.</param>
-    /// <param name="values">Each with its length.</param>
+    /// <param name="names">The number of fields, followed by the length-prefixed names.</param>
+    /// <param name="values">The length-prefixed values.</param>
     internal StreamFields(ReadOnlySpan<byte> names, ReadOnlySpan<byte> values)
     {
         _names = new PackedParts(names);
@@ -32,7 +35,7 @@ public ref struct StreamFields
     }
 }
 
-/// <summary>The fields of an entry that is to be added.</summary>
+/// <summary>A reusable buffer for the fields of a new entry.</summary>
 public sealed class NewStreamFields
 {
     private const int KeptBytesMax = 64 * 1024;
@@ -42,7 +45,7 @@ public sealed class NewStreamFields
 
     internal ReadOnlySpan<byte> Values => _values.Written;
 
-    /// <summary>Forgets the entry before; so many fields are to be added.</summary>
+    /// <summary>Clears the buffer, and starts an entry with the given number of fields.</summary>
     public void Begin(int count)
     {
         _names.ClearAndKeep(KeptBytesMax);

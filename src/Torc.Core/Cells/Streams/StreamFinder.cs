@@ -1,11 +1,13 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>Finds many entries of a stream by their ids: it looks into one block for each.</summary>
+/// <summary>
+/// Looks up many stream entries by ID. It indexes the blocks once, so each lookup scans only one block.
+/// </summary>
 public readonly ref struct StreamFinder(scoped in StreamView stream)
 {
     private readonly StreamBlocks _blocks = stream.Blocks.Indexed;
 
-    /// <summary>Goes to an entry; false when there is none of this id.</summary>
+    /// <summary>Returns a reader that is positioned at the entry, or false if no entry has this ID.</summary>
     public bool TryFind(StreamId id, out StreamEntries entry)
     {
         entry = new StreamEntries(_blocks, id, id);

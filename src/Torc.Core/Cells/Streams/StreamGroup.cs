@@ -2,16 +2,16 @@ using System.Runtime.InteropServices;
 
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>A reader of a group.</summary>
+/// <summary>A consumer in a stream's consumer group.</summary>
 public struct StreamConsumer
 {
-    /// <summary>In Unix milliseconds: when it last asked for something.</summary>
+    /// <summary>The time of the consumer's last attempt to read or claim, in Unix milliseconds.</summary>
     public long SeenMs { readonly get; set; }
 
-    /// <summary>When it last got something; -1: never.</summary>
+    /// <summary>The time of the consumer's last successful read or claim, or -1 if there was none.</summary>
     public long ActiveMs { readonly get; set; }
 
-    /// <summary>Entries that it got and did not acknowledge.</summary>
+    /// <summary>The number of entries that were delivered to the consumer but not acknowledged.</summary>
     public int Pending { readonly get; set; }
 
     internal int NameStart { readonly get; init; }
@@ -19,7 +19,7 @@ public struct StreamConsumer
     internal int NameLength { readonly get; init; }
 }
 
-/// <summary>An entry that a consumer got and did not acknowledge.</summary>
+/// <summary>An entry that was delivered but not acknowledged.</summary>
 public struct PendingEntry
 {
     /// <summary>Values of <see cref="Consumer"/>: the slot is unused, or XNACK has released the entry.</summary>
@@ -50,15 +50,19 @@ public struct PendingEntry
 }
 
 /// <summary>
-/// A group of consumers while a command looks at it or changes it:
+/// A consumer group, decoded for a command to read or modify. Its packed form is:
 /// <code>
-///  group     last id | 1 + entries read, 0 when that is not known | consumers: how many | each | pending entries: how many | each
-///  consumer  length | name | seen ms | 1 + active ms, 0 for never
-///  pending   in the order of ids: milliseconds since the one before | number | place of the consumer | delivered ms | deliveries
+///  group     last ID | entries read + 1, or 0 if unknown | consumer count | consumers | pending count | pending
+///  consumer  length | name | seen ms | active ms + 1, or 0 for never
+///  pending   ms since the previous ID | sequence number | consumer index | delivered ms | deliveries
 /// </code>
-/// A released entry (cluster level 7) has the number of consumers as its consumer, and its release order as its time.
+/// Pending entries are sorted by ID. An entry that XNACK has released (cluster level 7) stores the consumer count as
+/// its consumer index, and its release order as its delivery time.
 /// </summary>
-/// <remarks>Consumers and pending entries are spoken of by their places. The place of a pending entry stays until the next one is added.</remarks>
+/// <remarks>
+/// Consumers and pending entries are addressed by index. The index of a pending entry is stable until another one is
+/// added.
+/// </remarks>
 public sealed class StreamGroup : IDisposable
 {
     public const long ReadUnknown = -1;
@@ -68,7 +72,7 @@ public sealed class StreamGroup : IDisposable
     private const int PackedEntryBytesMin = 5, SpareOneIn = 8;
 
     /// <summary>
-    /// The list of the last large group, for the next command. It can take many megabytes, so the reference is weak.
+    /// The pending list of the last large group, kept for reuse. It can take many megabytes, so the reference is weak.
     /// </summary>
     [ThreadStatic]
     private static WeakReference<List<PendingEntry>?>? _sparePending;
@@ -78,20 +82,24 @@ public sealed class StreamGroup : IDisposable
     private List<PendingEntry> _pending = [];
     private long _lastReleaseOrder;
 
-    /// <summary>The last entry that was given to any consumer.</summary>
+    /// <summary>The ID of the last entry that was delivered to any consumer.</summary>
     public StreamId LastId { get; set; }
 
-    /// <summary>How many of all entries that were ever added lie up to <see cref="LastId"/>, or <see cref="ReadUnknown"/>.</summary>
+    /// <summary>
+    /// The number of entries ever added to the stream up to <see cref="LastId"/>, or <see cref="ReadUnknown"/>.
+    /// </summary>
     public long EntriesRead { get; set; }
 
     public int PendingCount { get; private set; }
 
-    /// <summary>Those that were acknowledged just now are still there, without a consumer, and so are places for new ones.</summary>
+    /// <summary>
+    /// The pending entries, including vacant slots for entries that were just acknowledged or are about to be added.
+    /// </summary>
     public Span<PendingEntry> Pending => CollectionsMarshal.AsSpan(_pending);
 
     public Span<StreamConsumer> Consumers => CollectionsMarshal.AsSpan(_consumers);
 
-    /// <summary>A new group.</summary>
+    /// <summary>Creates an empty group from the pool.</summary>
     public static StreamGroup Create(StreamId lastId, long entriesRead)
     {
         StreamGroup group = FreeList<StreamGroup>.Rent();
@@ -116,7 +124,13 @@ public sealed class StreamGroup : IDisposable
             {
                 ms += parts.Number();
             }
-            var pending = new PendingEntry { Id = new StreamId(ms, parts.Number()), Consumer = (int)Math.Min(parts.Number(), int.MaxValue), DeliveredMs = (long)parts.Number(), Deliveries = (long)parts.Number() };
+            var pending = new PendingEntry
+            {
+                Id = new StreamId(ms, parts.Number()),
+                Consumer = (int)Math.Min(parts.Number(), int.MaxValue),
+                DeliveredMs = (long)parts.Number(),
+                Deliveries = (long)parts.Number()
+            };
             if (pending.Consumer > group._consumers.Count)
                 throw PackedParts.Malformed();
             if (pending.Consumer < group._consumers.Count)
@@ -145,7 +159,7 @@ public sealed class StreamGroup : IDisposable
     public PendingEntry[] ReleasedEntries() =>
         [.. _pending.Where(static entry => entry.IsReleased).OrderBy(static entry => entry.ReleaseOrder)];
 
-    /// <summary>The place of a consumer; -1 when there is none.</summary>
+    /// <summary>Returns the index of a consumer, or -1 if it does not exist.</summary>
     public int FindConsumer(ReadOnlySpan<byte> name)
     {
         for (int consumer = 0; consumer < _consumers.Count; consumer++)
@@ -162,7 +176,7 @@ public sealed class StreamGroup : IDisposable
         return _consumers.Count - 1;
     }
 
-    /// <summary>What it did not acknowledge goes with it.</summary>
+    /// <summary>Removes a consumer and its pending entries.</summary>
     public void RemoveConsumer(int consumer)
     {
         Span<PendingEntry> pending = Pending;
@@ -176,7 +190,7 @@ public sealed class StreamGroup : IDisposable
         _consumers.RemoveAt(consumer);
     }
 
-    /// <summary>The places of consumers in the order of their names.</summary>
+    /// <summary>Returns the indexes of the consumers, sorted by name.</summary>
     public int[] ConsumersByName()
     {
         int[] places = [.. Enumerable.Range(0, _consumers.Count)];
@@ -184,7 +198,7 @@ public sealed class StreamGroup : IDisposable
         return places;
     }
 
-    /// <summary>The place of the first pending entry that is not below an id.</summary>
+    /// <summary>Returns the index of the first pending entry whose ID is at least the given ID.</summary>
     public int PendingFrom(StreamId id)
     {
         int from = 0, to = _pending.Count;
@@ -199,7 +213,7 @@ public sealed class StreamGroup : IDisposable
         return from;
     }
 
-    /// <summary>The place of a pending entry; -1 when there is none.</summary>
+    /// <summary>Returns the index of a pending entry, or -1 if the ID is not pending.</summary>
     public int FindPending(StreamId id)
     {
         int place = PendingFrom(id);
@@ -207,7 +221,10 @@ public sealed class StreamGroup : IDisposable
         return hasSlot && Pending[place].Consumer != PendingEntry.Vacant ? place : -1;
     }
 
-    /// <summary>Makes places for entries that are to be given, and sorts them: to add them one by one would each time move all behind it.</summary>
+    /// <summary>
+    /// Sorts the IDs and inserts vacant slots for them in one pass, because inserting them individually would shift the
+    /// list each time.
+    /// </summary>
     public void MakeRoom(scoped Span<StreamId> ids)
     {
         ids.Sort();
@@ -224,8 +241,8 @@ public sealed class StreamGroup : IDisposable
         _pending.AddRange(before.AsSpan(place));
     }
 
-    /// <summary>A consumer has the entry from now on, whoever had it before.</summary>
-    /// <returns>The place of the pending entry.</returns>
+    /// <summary>Makes an entry pending for a consumer, replacing any previous owner.</summary>
+    /// <returns>The index of the pending entry.</returns>
     public int Give(StreamId id, int consumer, long deliveredMs, long deliveries)
     {
         int place = PendingFrom(id);
@@ -251,7 +268,7 @@ public sealed class StreamGroup : IDisposable
         Pending[place].ReleaseOrder = ++_lastReleaseOrder;
     }
 
-    /// <summary>It is acknowledged, or its entry is gone.</summary>
+    /// <summary>Removes a pending entry that was acknowledged or deleted, leaving its slot vacant.</summary>
     public void RemovePending(int place)
     {
         ref PendingEntry pending = ref Pending[place];
@@ -262,7 +279,7 @@ public sealed class StreamGroup : IDisposable
         PendingCount--;
     }
 
-    /// <summary>Gives the memory back.</summary>
+    /// <summary>Releases the group's buffers for reuse.</summary>
     public void Dispose()
     {
         _names.ClearAndKeep(KeptBytesMax);

@@ -1,6 +1,6 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>Visits the groups of a stream in the order of their names.</summary>
+/// <summary>Iterates over the consumer groups of a stream in name order.</summary>
 public ref struct StreamGroups
 {
     private readonly ReadOnlySpan<byte> _packed;
@@ -24,7 +24,7 @@ public ref struct StreamGroups
 
     internal int Start { readonly get; private set; }
 
-    /// <summary>Where the next group begins; before the first, where they all do.</summary>
+    /// <summary>The offset of the next group. Before the first move, this is the offset of the first group.</summary>
     internal int End { readonly get; private set; }
 
     /// <summary>The bytes after the last group, which hold the stream's <see cref="StreamProducers"/>.</summary>
@@ -36,7 +36,7 @@ public ref struct StreamGroups
         return _packed[rest._parts.At..];
     }
 
-    /// <summary>The group, to be looked at or changed; <see cref="StreamGroup.Dispose"/> has to follow.</summary>
+    /// <summary>Decodes the current group. The caller must call <see cref="StreamGroup.Dispose"/>.</summary>
     public readonly StreamGroup Open() => StreamGroup.Open(_group);
 
     /// <summary>Lists the groups of a packed stream that is read in pieces, without keeping its entries.</summary>
@@ -70,7 +70,10 @@ public ref struct StreamGroups
         return true;
     }
 
-    /// <summary>Goes on to the group of a name; false when there is none. Then it stands where one would be.</summary>
+    /// <summary>
+    /// Advances to the group with a name. If there is none, returns false and sets <see cref="End"/> to the insertion
+    /// point.
+    /// </summary>
     public bool MoveTo(ReadOnlySpan<byte> name)
     {
         while (MoveNext())

@@ -2,12 +2,12 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>What a stream has in front of its blocks (<see cref="StreamView"/> draws it).</summary>
+/// <summary>The header that precedes a stream's blocks. <see cref="StreamView"/> documents the format.</summary>
 public readonly record struct StreamHeader
 {
     private const int Numbers = 6;
 
-    /// <param name="packed">Begins with a header; empty for a key that is not there.</param>
+    /// <param name="packed">Bytes that start with a header, or no bytes for a missing key.</param>
     public StreamHeader(ReadOnlySpan<byte> packed)
     {
         if (packed.IsEmpty)
@@ -26,7 +26,7 @@ public readonly record struct StreamHeader
             throw PackedParts.Malformed();
     }
 
-    /// <summary>The greatest id that was ever given.</summary>
+    /// <summary>The greatest ID that was ever assigned.</summary>
     public StreamId LastId { get; init; }
 
     internal long BlocksLength { get; init; }
@@ -39,10 +39,10 @@ public readonly record struct StreamHeader
 
     internal StreamId RemovedId { get; init; }
 
-    /// <summary>Of the header that was read.</summary>
+    /// <summary>The encoded length of the header that was read.</summary>
     internal int Bytes { get; }
 
-    /// <summary>Whether the bytes end where a header does.</summary>
+    /// <summary>Whether the bytes are exactly one header.</summary>
     internal static bool IsAll(ReadOnlySpan<byte> packed)
     {
         if (WideNumber.Read(ref packed) < 0 || WideNumber.Read(ref packed) < 0)

@@ -1,17 +1,20 @@
 namespace Torc.Core.Cells.Streams;
 
-/// <summary>The id of a stream's entry: a time in Unix milliseconds, and a number that tells entries of one millisecond apart. Ids of a stream only grow.</summary>
+/// <summary>
+/// The ID of a stream entry: a time in Unix milliseconds, and a sequence number within that millisecond. A stream's IDs
+/// are strictly increasing.
+/// </summary>
 public readonly record struct StreamId(ulong Ms, ulong Number) : IComparable<StreamId>
 {
-    /// <summary>Below every entry.</summary>
+    /// <summary>The ID 0-0, which is lower than that of any entry.</summary>
     public static StreamId Zero => default;
 
     public static StreamId Max => new(ulong.MaxValue, ulong.MaxValue);
 
-    /// <summary>The least id above this one; of the greatest it is <see cref="Zero"/>.</summary>
+    /// <summary>The next higher ID. <see cref="Max"/> wraps around to <see cref="Zero"/>.</summary>
     public StreamId Next => Number < ulong.MaxValue ? this with { Number = Number + 1 } : new StreamId(unchecked(Ms + 1), 0);
 
-    /// <summary>The greatest id below this one; of <see cref="Zero"/> it is the greatest of all.</summary>
+    /// <summary>The next lower ID. <see cref="Zero"/> wraps around to <see cref="Max"/>.</summary>
     public StreamId Previous => Number > 0 ? this with { Number = Number - 1 } : new StreamId(unchecked(Ms - 1), ulong.MaxValue);
 
     public int CompareTo(StreamId other)

@@ -10,8 +10,9 @@ namespace Torc.Core.Cells.Streams;
 /// </code>
 /// </summary>
 /// <remarks>
-/// No timer removes expired records, because each removal would be a replicated write. Readers skip them, and
-/// <see cref="WriteWith"/> drops those of the producer that it changes, and every producer that has no others.
+/// No timer removes expired records, because each removal would be a replicated write. Readers skip them.
+/// <see cref="WriteWith"/> drops the expired records of the producer that it changes, and every producer whose records
+/// have all expired.
 /// </remarks>
 public ref struct StreamProducers
 {

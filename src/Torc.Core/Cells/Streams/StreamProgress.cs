@@ -1,16 +1,21 @@
 namespace Torc.Core.Cells.Streams;
 
 /// <summary>
-/// How far a group has come in a stream: told without counting, from the number of all entries that ever were added. That is exact as long as nothing was removed from the middle.
+/// Computes a consumer group's read count and lag without scanning, from the number of entries that were ever added.
+/// This works only if no entry was deleted from the middle of the relevant range.
 /// </summary>
 public readonly struct StreamProgress
 {
     private readonly long _count, _added;
     private readonly StreamId _first, _last, _removed;
 
-    public StreamProgress(in StreamView stream) => (_count, _added, _first, _last, _removed) = (stream.Count, stream.Added, stream.FirstId, stream.LastId, stream.RemovedId);
+    public StreamProgress(in StreamView stream) =>
+        (_count, _added, _first, _last, _removed) =
+            (stream.Count, stream.Added, stream.FirstId, stream.LastId, stream.RemovedId);
 
-    /// <summary>How many entries a group has before it; null when nobody knows.</summary>
+    /// <summary>
+    /// Returns the number of entries that a group has yet to read, or null if that cannot be determined.
+    /// </summary>
     /// <param name="group">A group of this stream.</param>
     /// <param name="includesTrimmed">Also counts the entries that were trimmed before the group read them.</param>
     public long? LagOf(StreamGroup group, bool includesTrimmed = false)
@@ -23,7 +28,7 @@ public readonly struct StreamProgress
         return read == StreamGroup.ReadUnknown ? null : _added - read;
     }
 
-    /// <summary>An entry above all that the group had was given to one of its consumers.</summary>
+    /// <summary>Records that the next unread entry was delivered to one of the group's consumers.</summary>
     public void Advance(StreamGroup group, StreamId to)
     {
         if (group.EntriesRead != StreamGroup.ReadUnknown && group.LastId >= _first && !HasGapFrom(group.LastId))
@@ -33,7 +38,7 @@ public readonly struct StreamProgress
         group.LastId = to;
     }
 
-    /// <summary>Something may have been removed behind an id.</summary>
+    /// <summary>Whether an entry at or after an ID may have been deleted.</summary>
     private bool HasGapFrom(StreamId id) => _count > 0 && _removed != StreamId.Zero && id <= _removed;
 
     /// <summary>How many entries were ever added up to an id, or <see cref="StreamGroup.ReadUnknown"/>.</summary>

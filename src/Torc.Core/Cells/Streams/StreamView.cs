@@ -3,27 +3,32 @@ using Torc.Core.Cells.Large;
 namespace Torc.Core.Cells.Streams;
 
 /// <summary>
-/// Reads a stream in place: entries, and the groups that read them. It is the value of one cell (<see cref="RowCodec"/>), packed:
+/// Reads a stream's entries and consumer groups without copying them. They are packed into the row's value (see
+/// <see cref="RowCodec"/>) as follows:
 /// <code>
-///  stream   bytes of the blocks u32 | where the last block begins u32 | entries | entries ever added | last id | greatest removed id | blocks | groups
-///  block    length u32 | entries | removed ones | id of the first | length | names | entries
-///  entry    milliseconds since the block's id | number | length | names, none where they are the block's | length | values
-///  names    how many | each: length | bytes            values   each: length | bytes
-///  groups   how many | in the order of their names each: length | name | length u32 | group (<see cref="StreamGroup"/>)
-///  id       milliseconds | number
+///  stream   length of the blocks u32 | offset of the last block u32 | entry count | entries ever added | last ID |
+///           greatest deleted ID | blocks | groups
+///  block    length u32 | entry count | deleted count | first ID | length | names | entries
+///  entry    ms since the block's first ID | sequence number | length | names (empty if same as the block's) |
+///           length | values
+///  names    count | for each: length | bytes
+///  values   for each: length | bytes
+///  groups   count | for each, in name order: length | name | length u32 | group (<see cref="StreamGroup"/>)
+///  ID       milliseconds | sequence number
 /// </code>
-/// From cluster level 7 on, the groups may be followed by <see cref="StreamProducers"/>.
-/// The first two numbers are <see cref="WideNumber"/>s, so they take more room in a stream of 2 GB or more.
-/// All numbers but u32 are LEB128 with up to 64 bits. A stream without entries is still there: it keeps its last id and its groups.
+/// From cluster level 7 on, the groups may be followed by <see cref="StreamProducers"/>. The first two numbers are
+/// <see cref="WideNumber"/>s, so they are longer in a stream of 2 GB or more. Numbers that are not marked u32 are
+/// LEB128 with up to 64 bits. An empty stream still exists, and keeps its last ID and its groups.
 /// </summary>
 /// <remarks>
-/// An added entry changes the head and the last block, whose place is known. So whoever adds one (<see cref="StreamEdit"/>) decodes nothing else.
+/// Adding an entry changes only the header and the last block, whose offset is stored, so <see cref="StreamEdit"/> does
+/// not have to decode the other blocks.
 /// </remarks>
 public readonly ref struct StreamView
 {
     private readonly StreamHeader _header;
 
-    /// <param name="packed">The row's value; empty for a key that is not there.</param>
+    /// <param name="packed">The row's value, which is empty for a missing key.</param>
     public StreamView(ReadOnlySpan<byte> packed)
     {
         if (packed.IsEmpty)
@@ -47,7 +52,7 @@ public readonly ref struct StreamView
         Groups = stream.From(_header.BlocksLength);
     }
 
-    /// <summary>Entries.</summary>
+    /// <summary>The number of entries.</summary>
     public int Count => _header.Count;
 
     /// <summary>The number of entries in each block.</summary>
@@ -59,16 +64,16 @@ public readonly ref struct StreamView
         return counts;
     }
 
-    /// <summary>Entries that ever were added.</summary>
+    /// <summary>The number of entries that were ever added.</summary>
     public long Added => _header.Added;
 
-    /// <summary>The greatest id that was ever given.</summary>
+    /// <summary>The greatest ID that was ever assigned.</summary>
     public StreamId LastId => _header.LastId;
 
-    /// <summary>The greatest id of an entry that was removed by name; what was trimmed does not count.</summary>
+    /// <summary>The greatest ID that was deleted explicitly, as by XDEL. XTRIM does not change it.</summary>
     public StreamId RemovedId => _header.RemovedId;
 
-    /// <summary>Of the first entry; <see cref="StreamId.Zero"/> without any.</summary>
+    /// <summary>The ID of the first entry, or <see cref="StreamId.Zero"/> if the stream is empty.</summary>
     public StreamId FirstId
     {
         get
@@ -78,7 +83,6 @@ public readonly ref struct StreamView
         }
     }
 
-    /// <summary>Pieces that entries lie in.</summary>
     public int BlockCount => Blocks.Count;
 
     public StreamGroups GroupList => new(Groups);
@@ -93,7 +97,10 @@ public readonly ref struct StreamView
     public StreamProducers Producers(long nowMs, IdempotencyHeader? defaults = null) =>
         new(GroupList.Trailer(), nowMs, defaults);
 
-    /// <summary>Whether the stream has producers or released entries, which nodes below level 7 cannot read.</summary>
+    /// <summary>
+    /// Whether the stream has idempotent producers or entries released by XNACK, which nodes below cluster level 7
+    /// cannot read.
+    /// </summary>
     public bool UsesRedis8Format() => HasReleasedEntries() || !GroupList.Trailer().IsEmpty;
 
     /// <summary>Whether a group has a pending entry that XNACK has released.</summary>
@@ -108,11 +115,11 @@ public readonly ref struct StreamView
         return false;
     }
 
-    /// <summary>From one id to another, both included.</summary>
+    /// <summary>Returns the entries in an inclusive range of IDs.</summary>
     public StreamEntries Entries(StreamId from, StreamId to) => new(Blocks, from, to);
 
     public StreamEntriesBackwards Backwards(StreamId from, StreamId to) => new(Blocks, from, to);
 
-    /// <summary>Whether there is anything for a reader who has all up to an id.</summary>
+    /// <summary>Whether the stream has an entry with a greater ID.</summary>
     public bool HasAfter(StreamId id) => id < LastId && Entries(id.Next, StreamId.Max).MoveNext();
 }

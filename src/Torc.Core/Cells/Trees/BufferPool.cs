@@ -1,11 +1,12 @@
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>
-/// Reuses the arrays of evicted nodes. A cached node survives several garbage collections, so without reuse every
+/// Reuses the arrays of evicted tree nodes. A cached node survives several garbage collections, so without reuse every
 /// cache miss would leave garbage that only a full collection frees.
 /// </summary>
 /// <remarks>
-/// A returned array is reused only after <see cref="EndTurn"/>, because a handler may still look at it.
+/// A returned array is reused only after <see cref="EndTurn"/>, when the shard has finished its current batch of
+/// requests, because a command handler may still be reading it.
 /// </remarks>
 /// <param name="unit">Array lengths are multiples of this.</param>
 /// <param name="itemBytes">The size of one item.</param>

@@ -1,6 +1,7 @@
-// Bounds the memory of a command on a paged value. A reply or a copy of the value is in memory several times, so one
-// command could take the process far above its limit before the host notices. A command therefore reports what it has
-// collected so far. It is refused beyond a fixed limit, and below that limit it waits until the process has room.
+// Bounds the memory of a command on a paged value (a collection that is loaded from disk on demand). A reply or a copy
+// of the value is in memory several times, so one command could take the process far above its limit before the host
+// notices. A command therefore reports how much data it has collected so far. It is refused beyond a fixed limit, and
+// below that limit it waits until the process has enough free memory.
 
 namespace Torc.Core.Cells.Trees;
 
@@ -9,13 +10,19 @@ internal static class CommandMemory
     /// <summary>A command that needs less than this never waits.</summary>
     private const long UnaskedBytesMax = 4 << 20;
 
-    /// <summary>A reply leaves outgrown buffers behind, and is then copied to its connection.</summary>
+    /// <summary>
+    /// The memory multiplier for a reply, whose buffer is reallocated as it grows and then copied to the connection.
+    /// </summary>
     private const int CopiesOfReply = 4;
 
-    /// <summary>Other data is also copied between the steps of a command or a transaction.</summary>
+    /// <summary>
+    /// The memory multiplier for other data, which is also copied between the steps of a command or a transaction.
+    /// </summary>
     private const int CopiesOfValue = 8;
 
-    /// <summary>A command that takes a whole value builds tables, which cost as much as this many more bytes.</summary>
+    /// <summary>
+    /// The extra bytes per element for the tables that a command builds when it reads an entire value.
+    /// </summary>
     private const int BytesPerElement = 16;
 
     /// <summary>The final size of growing data is unknown, so a command asks for this multiple of its need.</summary>
@@ -35,11 +42,11 @@ internal static class CommandMemory
     internal static void CheckCollected(this NodeCache cache, long bytes) =>
         Demand(cache, bytes, CopiesOfValue, GrowthFactor);
 
-    /// <summary>Call it before a whole value is copied.</summary>
+    /// <summary>Checks the memory for copying an entire value. Call it before making the copy.</summary>
     internal static void CheckWhole(this NodeCache cache, long length, int elements)
     {
         long bytes = length + ((long)elements * BytesPerElement);
-        int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may store a value as large
+        int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may also store a copy
         Demand(cache, values * bytes, CopiesOfValue, growthFactor: 1);
     }
 

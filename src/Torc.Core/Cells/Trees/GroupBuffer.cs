@@ -14,7 +14,7 @@ internal sealed class GroupBuffer(ReadOnlySpan<byte> packed)
     private readonly ByteWriter _added = ByteWriter.Small();
     private byte[] _bytes = packed.ToArray();
     private int _length = packed.Length;
-    private int _gained; // by all collected splices
+    private int _gained; // the net bytes that the collected splices add
 
     public ReadOnlySpan<byte> Packed => _bytes.AsSpan(0, _length);
 

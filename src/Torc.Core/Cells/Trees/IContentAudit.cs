@@ -2,7 +2,8 @@ namespace Torc.Core.Cells.Trees;
 
 /// <summary>
 /// The part of a <see cref="TreeAudit"/> that depends on the value's type. It receives the leaves of the main tree from
-/// left to right, and then those of the side tree. It may throw an <see cref="InvariantException"/> to refuse them.
+/// left to right, and then those of the side tree (a sorted set's name index, or a stream's consumer groups). It may
+/// throw an <see cref="InvariantException"/> to reject them.
 /// </summary>
 public interface IContentAudit
 {

@@ -7,13 +7,15 @@ namespace Torc.Core.Cells.Trees;
 
 public enum ReplayStep
 {
-    /// <summary>The value has every change of the journal.</summary>
+    /// <summary>Every change in the journal has been applied.</summary>
     Done,
 
     /// <summary>Some changes were applied, and more remain.</summary>
     Progress,
 
-    /// <summary>The next change is in a chunk: see <see cref="JournalReplay.NextChunk"/>.</summary>
+    /// <summary>
+    /// The caller must read the chunk with the next change: see <see cref="JournalReplay.NextChunk"/>.
+    /// </summary>
     NeedsChunk,
 }
 
@@ -68,7 +70,7 @@ public sealed class JournalReplay
         }
         catch (PageFaultException)
         {
-            // The replay meets the same fault, and handles it.
+            // Replaying the backlog will hit the same fault and handle it.
         }
         finally
         {

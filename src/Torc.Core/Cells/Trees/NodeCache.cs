@@ -3,8 +3,9 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>
-/// The clean nodes of all paged values of a shard, with clock eviction. Nodes are immutable and named by their
-/// content, so any of them can be evicted at any time, and none is ever stale. Dirty nodes belong to their trees.
+/// Caches the clean B+ tree nodes of all paged values of a shard, with clock eviction. Nodes are immutable and
+/// content-addressed, so any of them can be evicted at any time, and none is ever stale. Dirty nodes belong to their
+/// trees. A turn is one batch of requests that the shard handles under its lock.
 /// </summary>
 public sealed class NodeCache(TreeShape shape)
 {
@@ -12,7 +13,7 @@ public sealed class NodeCache(TreeShape shape)
     private const int PooledOneIn = 32;
     private const long PooledBytesMax = 4 << 20;
 
-    /// <summary>A turn that evicts more than this is taken for a scan.</summary>
+    /// <summary>A turn that evicts more than the cache size divided by this number is treated as a scan.</summary>
     private const int ScanOneIn = 4;
     private const long ScanBytesMax = 8 << 20;
     private const int ScannedLeavesKept = 16;
@@ -59,7 +60,7 @@ public sealed class NodeCache(TreeShape shape)
 
     public long Evictions { get; private set; }
 
-    /// <summary>How the code that is running now wants to meet nodes that are not in memory.</summary>
+    /// <summary>How the currently running code handles nodes that are not in memory.</summary>
     public NodeAccess Access { get; set; }
 
     /// <summary>Evicts nodes down to a new limit. No span of a node may be in use.</summary>
@@ -94,7 +95,7 @@ public sealed class NodeCache(TreeShape shape)
         // cheapest garbage collection to free them, and leaves the rest of the cache alone.
         if (_turnEvictedBytes > Math.Min(BytesMax / ScanOneIn, ScanBytesMax))
             NoteScanned(id, isLeaf: stored[0] == 0);
-        Trim(); // first, so that the new node is there when its reader looks
+        Trim(); // trim first, so that the new node cannot be evicted before the caller reads it
         TreeNode node;
         if (stored[0] == 0)
         {
@@ -110,7 +111,7 @@ public sealed class NodeCache(TreeShape shape)
         return node;
     }
 
-    /// <summary>Takes a node that has been read or stored.</summary>
+    /// <summary>Adds a node to the cache after it has been read from or written to the log.</summary>
     internal void Adopt(TreeNode node, ChunkId id)
     {
         node.Id = id;
@@ -138,7 +139,7 @@ public sealed class NodeCache(TreeShape shape)
 
     internal NodeRef[] RentChildren(int size) => _branches.Rent(size);
 
-    /// <summary>Takes back the memory of a node that is not in the cache.</summary>
+    /// <summary>Returns the buffer of an uncached node to the pool.</summary>
     internal void Release(TreeNode node)
     {
         long pooledMax = Math.Min(BytesMax / PooledOneIn, PooledBytesMax);

@@ -3,13 +3,13 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>
-/// The stored form of a tree's nodes. Like any chunk, a node is named by the hash of these bytes.
+/// The stored form of a paged value's B+ tree nodes. Like any chunk, a node is identified by the hash of its bytes.
 /// <code>
 ///  leaf     0 | whole elements, packed as in the row
 ///  branch   level u8 | child ...
 ///  child    id 20 | bytes i64 | elements i32 | sum of the elements' hashes u64 | key of the first element 16
 /// </code>
-/// A branch above the blocks of a stream adds 128 to its level, and each child ends with its entries as an i32.
+/// A branch above the blocks of a stream adds 128 to its level, and each child ends with its entry count as an i32.
 /// </summary>
 public static class NodeCodec
 {

@@ -4,16 +4,16 @@ namespace Torc.Core.Cells.Trees;
 
 /// <summary>Applies patches to a paged hash, set, sorted set, list or series.</summary>
 /// <remarks>
-/// A sorted set has a side tree, which gives a member's score and so its place in the main tree. A draft does not
-/// remove entries from it, so there the main tree has to confirm each one. A large removal drops its entries in several
-/// steps before the main tree changes; a checkpoint in between is valid, because its journal still begins with that
-/// patch.
+/// A sorted set has a side tree that maps each member to its score, and thus to its position in the main tree. A draft
+/// (a transaction's uncommitted changes) does not remove entries from the side tree, so its lookups must be confirmed
+/// in the main tree. A large removal drops its side entries in several steps before the main tree changes. A checkpoint
+/// between those steps is valid, because its journal still begins with that patch.
 /// </remarks>
 internal sealed class PagedElements : PagedValue
 {
     private const int UnindexedPerStepMax = 256;
 
-    private long _unindexedUpTo; // of the patch that is being prepared
+    private long _unindexedUpTo; // the offset up to which the current patch's side entries have been removed
 
     public PagedElements(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source)
         : base(kind, roots, cache, source) => Content = new TreeElements(Main, Side, Nodes);
@@ -55,7 +55,8 @@ internal sealed class PagedElements : PagedValue
     }
 
     /// <summary>
-    /// Removes the side entries of the members that a patch removes, and continues where it left off.
+    /// Removes the side entries of the members that a patch removes. Returns false at the step limit, and resumes there
+    /// on the next call.
     /// </summary>
     private bool TryUnindex(ValuePatch patch)
     {

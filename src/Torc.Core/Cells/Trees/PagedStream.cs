@@ -15,8 +15,8 @@ internal sealed class PagedStream : PagedValue
     private readonly List<(long Offset, long Removed, Range Added)> _regions = [];
     private readonly ByteWriter _added = ByteWriter.Small();
     private GroupBuffer? _groups;
-    private ByteWriter? _groupsBeforeDraft; // a pooled copy, made when a draft first changes the groups
-    private bool _hasChangedGroups; // they differ from the side tree
+    private ByteWriter? _groupsBeforeDraft; // a pooled copy for undo, made when a transaction first changes the groups
+    private bool _hasChangedGroups; // the groups differ from the side tree
 
     public PagedStream(TreeRoots roots, NodeCache cache, INodeSource source)
         : base(RowKind.Stream, roots, cache, source) => Content = new Blocks(this);

@@ -26,7 +26,10 @@ internal readonly ref struct Leaf(ReadOnlySpan<byte> packed, int rank, long offs
 /// </remarks>
 internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes nodes)
 {
-    /// <summary>A node below this part of its limit is merged with a neighbor, if they fit into half of it.</summary>
+    /// <summary>
+    /// A node that is smaller than its limit divided by this number is merged with a neighbor, if the result is at most
+    /// half full.
+    /// </summary>
     private const int SparseOneIn = 8;
 
     private readonly int _leafBytesMax = layout.LeafBytesMax(nodes.Cache.Shape);
@@ -47,7 +50,9 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
 
     public ulong Sum => _root.Sum;
 
-    /// <summary>The whole tree, for a snapshot. It stays as it is once a new generation has begun.</summary>
+    /// <summary>
+    /// The root and the height, which serve as a snapshot once a new copy-on-write generation has begun.
+    /// </summary>
     public (NodeRef Root, int Height) State
     {
         get => (_root, _height);
@@ -110,7 +115,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     {
         var path = new Path(nodes, ref _root);
         if (path.Children.IsEmpty || NodeCodec.Summarize(path.Children).Entries != allEntries)
-            return default; // no count is too high, so all of them are exact if their total is
+            return default; // entry counts can only be too low, so they are all exact only if their total is
         (long Length, int Entries) prefix = default;
         while (path.Children is { IsEmpty: false } children)
         {
@@ -175,7 +180,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         return first.Name(path.Leaf.Packed);
     }
 
-    /// <summary>As many whole elements as one leaf takes, and at least one.</summary>
+    /// <summary>Returns the leading elements that fit in one leaf, but at least one element.</summary>
     private ReadOnlySpan<byte> FirstPiece(ReadOnlySpan<byte> packed)
     {
         if (packed.Length <= _leafBytesMax)
@@ -288,7 +293,10 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         SplitIfFull(parent, index);
     }
 
-    /// <summary>Leaves the first and the last child alone, because a queue is about to empty them anyway.</summary>
+    /// <summary>
+    /// Merges a nearly empty child with the next one. The first and last children are skipped, because a list that is
+    /// used as a queue will soon empty them anyway.
+    /// </summary>
     private void MergeIfSparse(TreeNode parent, int index)
     {
         Span<NodeRef> children = parent.Refs;

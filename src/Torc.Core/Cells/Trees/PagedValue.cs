@@ -4,8 +4,9 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>
-/// The trees of one paged value. A subclass turns a <see cref="ValuePatch"/> into changes of those trees, in two steps:
-/// <see cref="Prepare"/> reads the nodes and may fault, and <see cref="Commit"/> changes them.
+/// The B+ trees of a collection whose nodes are loaded from disk on demand. A subclass applies a
+/// <see cref="ValuePatch"/> in two steps: <see cref="Prepare"/> reads the nodes and may throw a page fault, and
+/// <see cref="Commit"/> changes them. A draft is a transaction's tentative changes, which are undone afterward.
 /// </summary>
 public abstract class PagedValue
 {
@@ -25,7 +26,7 @@ public abstract class PagedValue
     /// <summary>The memory that a checkpoint would free.</summary>
     public long DirtyBytes => Nodes.DirtyBytes;
 
-    /// <summary>The memory of a checkpoint that is running, and of whatever else has to stay.</summary>
+    /// <summary>The memory that cannot be freed now, such as the nodes of a running checkpoint.</summary>
     public virtual long PinnedBytes => FrozenBytes;
 
     internal long FrozenBytes { get; set; }
@@ -62,7 +63,7 @@ public abstract class PagedValue
     internal static PagedValue Open(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source) =>
         kind == RowKind.Stream ? new PagedStream(roots, cache, source) : new PagedElements(kind, roots, cache, source);
 
-    /// <summary>Reads what must be in memory before the value can be used at all.</summary>
+    /// <summary>Loads the data that must always be in memory, such as a stream's consumer groups.</summary>
     internal virtual void ReadPinned()
     {
     }
@@ -110,7 +111,7 @@ public abstract class PagedValue
         };
     }
 
-    /// <summary>Elements are counted in 31 bits.</summary>
+    /// <summary>Whether the edit grows a collection whose element count is close to the 31-bit limit.</summary>
     private static bool WouldOverflow(LargeEdit edit) =>
         edit.Length > edit.Row.Length
         && (edit.Row.Kind == RowKind.Stream ? new StreamHeader(edit.Row.Header).Count : edit.Row.Count) >= ElementsMax;

@@ -14,10 +14,14 @@ namespace Torc.Core.Cells.Trees;
 /// </remarks>
 public sealed class TreeAudit
 {
-    /// <summary>Twice the height of a binary tree with the most elements. It leaves a tree room to grow.</summary>
+    /// <summary>
+    /// Twice the height of a binary tree with the maximum number of elements, so an accepted tree can still grow.
+    /// </summary>
     private const int LevelMax = 64;
 
-    /// <summary>A tree that a node has built needs a few thousand for each level.</summary>
+    /// <summary>
+    /// Limits the stack of unread nodes. A tree that Torc has built needs a few thousand for each level.
+    /// </summary>
     private const int UnreadNodesMax = 1 << 16;
 
     private readonly Stack<Claim> _unread = [];
@@ -41,13 +45,18 @@ public sealed class TreeAudit
             _unread.Push(new Claim(roots.Main, IsSide: false, FirstKey: null));
     }
 
-    /// <summary>What a parent says about a subtree. A manifest gives neither a first key nor entries.</summary>
+    /// <summary>
+    /// The properties that a parent claims for a subtree. For a root, the first key and the entry count are unknown.
+    /// </summary>
     private readonly record struct Claim(TreeRoot Subtree, bool IsSide, TreeKey? FirstKey, int Entries = 0)
     {
         public int Level => Subtree.Node.Level;
     }
 
-    /// <summary>Reads the stub of a paged row without a journal. Null unless its header fits its roots.</summary>
+    /// <summary>
+    /// Decodes the manifest of a paged row. Returns null if it has a journal, or if its header does not match its
+    /// roots.
+    /// </summary>
     public static LargeRow? ReadStub(ReadOnlySpan<byte> stub)
     {
         try
@@ -76,7 +85,9 @@ public sealed class TreeAudit
         return [.. _asked.Select(static claim => claim.Subtree.Node.Id)];
     }
 
-    /// <summary>Any one thread may call it.</summary>
+    /// <summary>
+    /// Validates the nodes that <see cref="Next"/> requested. It may run on any thread, but not concurrently.
+    /// </summary>
     public bool TryAccept(IReadOnlyList<byte[]> nodes)
     {
         try

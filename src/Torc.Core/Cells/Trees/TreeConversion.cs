@@ -4,7 +4,9 @@ using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Trees;
 
-/// <summary>Turns a snapshot of a value that is entirely in memory into trees. Any one thread may run it.</summary>
+/// <summary>
+/// Converts a snapshot of an in-memory value to paged B+ trees. It may run on any thread, but is not thread-safe.
+/// </summary>
 public sealed class TreeConversion : INodeSequence
 {
     private const int PieceBytes = 64 << 10;
@@ -20,7 +22,7 @@ public sealed class TreeConversion : INodeSequence
     public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool sorts) =>
         _steps = Build(kind, snapshot.Pieces, shape, sorts).GetEnumerator();
 
-    /// <summary>Converts a valid value that is in one piece, and sorts it if it is a hash or a set.</summary>
+    /// <summary>Converts a valid contiguous value, and sorts it if it is a hash or a set.</summary>
     public TreeConversion(RowKind kind, ReadOnlyMemory<byte> value, TreeShape shape) =>
         _steps = Build(kind, PiecesOf(kind, value), shape, sorts: false).GetEnumerator();
 
@@ -33,7 +35,9 @@ public sealed class TreeConversion : INodeSequence
     /// <summary>Whether <see cref="MoveNext"/> has a node at hand, or would have to build one.</summary>
     public bool HasBuilt => _built.Count > 0;
 
-    /// <summary>Builds up to so many nodes in advance. This is the expensive part.</summary>
+    /// <summary>
+    /// Builds nodes in advance until <paramref name="count"/> are queued. This is the expensive part.
+    /// </summary>
     public void BuildAhead(int count)
     {
         while (_built.Count < count && _steps.MoveNext())

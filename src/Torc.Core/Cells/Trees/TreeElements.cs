@@ -2,7 +2,10 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Trees;
 
-/// <summary>Finds the elements of a paged collection. An element's place is its offset.</summary>
+/// <summary>
+/// Finds the elements of a paged collection. An element's location is its byte offset in the main tree. The side tree
+/// indexes a sorted set's members by name.
+/// </summary>
 internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nodes) : ElementContent
 {
     public override RowKind Kind => main.Layout.Kind;
@@ -59,7 +62,10 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
             && TryFindIn(main, default(PackedElement).Score(found.Packed), name, out found);
     }
 
-    /// <summary>Reads only the side tree, except in a draft, which leaves removed members there.</summary>
+    /// <summary>
+    /// Looks up a score in the side tree. A draft (a transaction's uncommitted changes) leaves removed members there,
+    /// so it must check the main tree too.
+    /// </summary>
     public bool TryGetScore(scoped ReadOnlySpan<byte> member, out double score)
     {
         bool isThere = nodes.IsDraft ? TryFind(member, out FoundElement found) : TryFindIn(side, 0, member, out found);

@@ -18,7 +18,8 @@ internal enum TreeOrder
     StreamId,
 
     /// <summary>
-    /// The first time of a series' block. The last element is the series' head, whose key means nothing.
+    /// The first timestamp of a time series block. The last element holds the series' metadata, and has no meaningful
+    /// key.
     /// </summary>
     Time,
 }
@@ -62,7 +63,9 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         return true;
     }
 
-    /// <summary>Counts and sums elements. Throws if the bytes do not end with an element.</summary>
+    /// <summary>
+    /// Counts the elements and sums their hashes. Throws if the bytes do not end at an element boundary.
+    /// </summary>
     public (int Count, ulong Sum) Measure(ReadOnlySpan<byte> packed)
     {
         PackedElement element = default;
@@ -86,7 +89,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         };
     }
 
-    /// <summary>Counts the entries in a stream's blocks, each of which begins with their number.</summary>
+    /// <summary>Counts the entries in a stream's blocks, each of which begins with its entry count.</summary>
     public int EntriesIn(ReadOnlySpan<byte> packed)
     {
         int entries = 0;
@@ -144,7 +147,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         return split;
     }
 
-    /// <summary>A block of samples begins with their number and the first time.</summary>
+    /// <summary>Reads the first timestamp of a block of samples, which follows the sample count.</summary>
     private static ulong FirstTimeOf(ReadOnlySpan<byte> block)
     {
         var from = new ByteReader(block);

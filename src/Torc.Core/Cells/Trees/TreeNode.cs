@@ -10,14 +10,16 @@ internal readonly record struct TreeKey(ulong High, ulong Low)
     public int Compare(in TreeKey other) => High != other.High ? High.CompareTo(other.High) : Low.CompareTo(other.Low);
 }
 
-/// <summary>A subtree as its parent sees it. The totals let a search or a removal pass over it unread.</summary>
+/// <summary>
+/// A parent's reference to a subtree. The totals let a search or a removal skip the subtree without reading it.
+/// </summary>
 internal struct NodeRef
 {
     public long Length;
     public int Count;
 
     /// <summary>
-    /// The entries in a stream's blocks. A stored branch may omit them, so the number is either exact or too low.
+    /// The number of stream entries in the subtree. A stored branch may omit it, so it is either exact or too low.
     /// </summary>
     public int Entries;
 
@@ -34,7 +36,7 @@ internal struct NodeRef
     /// <summary>Valid only while <see cref="Node"/> is null.</summary>
     public ChunkId UnreadId;
 
-    /// <summary>The default while the node is dirty.</summary>
+    /// <summary>The node's content hash, or the default value while the node is dirty.</summary>
     public readonly ChunkId Id => Node?.Id ?? UnreadId;
 }
 
@@ -44,10 +46,10 @@ internal struct NodeRef
 /// </summary>
 internal sealed class TreeNode(int level)
 {
-    /// <summary>This object, and its entries in the cache's tables.</summary>
+    /// <summary>The memory of this object and of its entries in the cache's tables.</summary>
     public const int OverheadBytes = 176;
 
-    /// <summary>A <see cref="NodeRef"/>, and the evicted node that it may still point to.</summary>
+    /// <summary>The memory of a <see cref="NodeRef"/> and of the evicted node that it may still point to.</summary>
     public const int ChildBytes = 144;
 
     public int Level { get; } = level;

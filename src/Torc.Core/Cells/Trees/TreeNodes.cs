@@ -34,7 +34,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
             subtree.Node = node;
         }
         if (node.Level == 0)
-            cache.CheckReply(); // also for the last leaf, because equal leaves are one node
+            cache.CheckReply(); // even if the leaf was just visited, because identical leaves share one node
         if (node == _lastLeaf)
             return node;
         node.IsReferenced = true;
@@ -69,7 +69,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         return Count(branch);
     }
 
-    /// <summary>Replaces bytes of an owned leaf.</summary>
+    /// <summary>Replaces bytes of a writable leaf.</summary>
     public void Splice(TreeNode leaf, int at, int removed, ReadOnlySpan<byte> added)
     {
         int size = leaf.Size - removed + added.Length;
@@ -89,7 +89,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         leaf.Size = size;
     }
 
-    /// <summary>Replaces children of an owned branch.</summary>
+    /// <summary>Replaces children of a writable branch.</summary>
     public void Splice(TreeNode branch, int at, int removed, ReadOnlySpan<NodeRef> added)
     {
         int size = branch.Size - removed + added.Length;

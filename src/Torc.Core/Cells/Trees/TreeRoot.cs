@@ -60,9 +60,13 @@ public sealed record TreeRoots(TreeRoot Main, TreeRoot Side)
     }
 }
 
-/// <summary>The sizes at which nodes are split. They are local, and readers accept nodes of any size.</summary>
-/// <param name="LeafBytesMax">For elements that are looked up by name. Other leaves are three times as large.</param>
-/// <param name="ChildrenMax">The children of a branch; at least 4.</param>
+/// <summary>
+/// The sizes at which tree nodes are split. Replicas need not agree on them, because readers accept any size.
+/// </summary>
+/// <param name="LeafBytesMax">
+/// The leaf size for elements that are looked up by name. Other leaves are three times as large.
+/// </param>
+/// <param name="ChildrenMax">The maximum number of children of a branch, which must be at least 4.</param>
 public readonly record struct TreeShape(int LeafBytesMax, int ChildrenMax)
 {
     public int SequentialLeafBytesMax => 3 * LeafBytesMax;
