@@ -8,18 +8,18 @@ using Perfolizer.Horology;
 namespace Torc.Benchmarks;
 
 /// <summary>
-/// How benchmarks run: in this process, so that nothing else is built, with iterations long enough for the compiler to have
-/// reached its last tier before the first one counts.
+/// The BenchmarkDotNet configurations. Benchmarks run in this process, so that no extra build is needed. The warm-up is
+/// long enough for the JIT compiler to reach its final tier before the first measured iteration.
 /// </summary>
 public static class BenchmarkSettings
 {
     private const int IterationMs = 100;
     private const int WarmUpIterations = 8;
 
-    /// <summary>For looking at one thing closely.</summary>
+    /// <summary>Many iterations, for measuring a single benchmark precisely.</summary>
     public static IConfig Long() => Make(DefaultConfig.Instance, iterations: 20);
 
-    /// <summary>For the baseline: every benchmark in about two seconds, and nothing printed or written by the way.</summary>
+    /// <summary>About two seconds per benchmark, with no console output or log file. Used for the baseline.</summary>
     public static IConfig Short() => Make(
         ManualConfig.CreateEmpty().AddColumnProvider([.. DefaultConfig.Instance.GetColumnProviders()]).AddLogger(NullLogger.Instance)
             .WithOptions(ConfigOptions.DisableLogFile | ConfigOptions.DisableOptimizationsValidator),

@@ -5,8 +5,9 @@ using Torc.Benchmarks.Floor;
 using Torc.Benchmarks.Loops;
 using Torc.Benchmarks.Profiles;
 
-// check, record: the baseline; answer: a server for bench/compare; loops: two event loops beside one;
-// profile: converts recordings for bench/train. Anything else goes to BenchmarkDotNet, for example --filter '*RowMerge*'.
+// "check" and "record" compare with and update the baseline. "answer" runs a stub server for bench/compare, "loops"
+// compares two event loops with one, and "profile" converts recorded JIT profiles for bench/train. Any other arguments
+// go to BenchmarkDotNet, for example --filter '*RowMerge*'.
 switch (args)
 {
     case ["check", .. var filters]:

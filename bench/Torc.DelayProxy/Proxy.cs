@@ -21,7 +21,10 @@ internal sealed unsafe class Proxy
     /// <summary>A full destination is rare in a benchmark, so it is polled instead of watched.</summary>
     private const long RetryMicros = 500;
 
-    /// <summary>A cut holds data back, as TCP does while packets are dropped, so neither end sees an error.</summary>
+    /// <summary>
+    /// How often a flow is retried during a simulated network partition. Its data is held back, as TCP does while
+    /// packets are dropped, so neither end sees an error.
+    /// </summary>
     private const long CutRetryMicros = 100_000;
 
     private readonly int _epoll = Checked(Epoll.Create(Epoll.CloseOnExecute));
@@ -60,7 +63,7 @@ internal sealed unsafe class Proxy
         Control(Epoll.Add, (int)listener.Handle);
     }
 
-    /// <summary>Never returns.</summary>
+    /// <summary>Runs the event loop. Never returns.</summary>
     public void Run()
     {
         Control(Epoll.Add, _timer);

@@ -13,7 +13,7 @@ using Torc.Simulator.Sites;
 
 namespace Torc.Simulator;
 
-/// <summary>What the simulator is asked to do.</summary>
+/// <summary>The simulator's command-line options.</summary>
 public sealed record CommandLine
 {
     public const string Help = """
@@ -21,13 +21,13 @@ public sealed record CommandLine
 
           --seed N            run one seed (default 1)
           --seeds A..B        run the seeds from A to B
-          --jobs N            run so many seeds side by side (default: one for each processor)
+          --jobs N            run N seeds in parallel (default: one for each processor)
           --minutes M         simulated minutes of faults per seed (default 1, or 0.1 with --feeds)
           --defect NAME       switch on a deliberate defect: the run must fail
-          --provoke NAME      the faults and settings that show a defect, without it: the run must not fail
+          --provoke NAME      use the faults and settings that expose a defect, but not the defect: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
           --rebalance         like --changes, with frequent rebalances; with --capacity: rebalance before measuring
-          --units             send units of commands, and wait for elements of lists, in every run
+          --units             add transactions, and clients that block on lists, to every run
           --only-units        like --units, without the other clients, which makes a run cheaper
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --feeds             write keys that change feeds cover, and check the feeds and their consumers
@@ -42,9 +42,9 @@ public sealed record CommandLine
           --indexes           keep indexes, and have clients query and watch them while they change their documents
           --paging            page collections in every run, instead of in seven out of ten
           --no-paging         page them in no run, which is several times faster
-          --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
-          --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
-          --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
+          --policies          add a linearizable database and one with siblings; 15 seeds cover all pairs of six fault types
+          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and GETDEL
+          --day               instead: run the autoscaler for 24 hours of rising and falling load, with node kills
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
           --failover          instead: lose one of two data centers under load, fail over, and fail back
           --large-cluster N   instead: form a cluster of N nodes (8 to 1024), load it, and silence and repair one node
@@ -69,12 +69,14 @@ public sealed record CommandLine
 
     public int Jobs { get; init; } = Environment.ProcessorCount;
 
-    /// <summary>Null for the default of the kind of run.</summary>
+    /// <summary>The simulated duration of the faults, or null for the default of the selected kind of run.</summary>
     public double? Minutes { get; init; }
 
     public Defect Defect { get; init; }
 
-    /// <summary>Whose faults and settings to take.</summary>
+    /// <summary>
+    /// The defect whose provoking faults and settings the run uses, whether or not the defect is injected.
+    /// </summary>
     public Defect Provoked { get; init; }
 
     public double ShrinkSeconds { get; init; } = 60;
@@ -98,13 +100,13 @@ public sealed record CommandLine
     /// <summary>Each seed is an <see cref="ActiveActive.ActiveActiveRun"/>.</summary>
     public bool IsActiveActive { get; init; }
 
-    /// <summary>Every run has an operator.</summary>
+    /// <summary>Whether every run includes topology changes, which a simulated operator requests.</summary>
     public bool Changes { get; init; }
 
     /// <summary>The operator also requests rebalances.</summary>
     public bool Rebalance { get; init; }
 
-    /// <summary>Every run has clients that send units, and such that wait.</summary>
+    /// <summary>Whether every run has clients that send transactions, and clients that block on lists.</summary>
     public bool Units { get; init; }
 
     /// <summary>The nodes of every run evict keys.</summary>
@@ -119,7 +121,7 @@ public sealed record CommandLine
     /// <summary>Every run is one of <see cref="Simulator.Policies.PolicyRuns"/>.</summary>
     public bool Policies { get; init; }
 
-    /// <summary>What clients send for keys that are held to one order.</summary>
+    /// <summary>The commands to use on the keys that are checked for linearizability.</summary>
     public OrderedCommands? Ordered { get; init; }
 
     /// <summary>Only the clients of <see cref="Units"/> run.</summary>
@@ -147,7 +149,7 @@ public sealed record CommandLine
     /// <summary>If set, each seed is a <see cref="LargeClusterRun"/> of this size.</summary>
     public int? LargeClusterNodes { get; init; }
 
-    /// <summary>The run that these options make of a seed.</summary>
+    /// <summary>Builds the run plan for a seed, with these options applied.</summary>
     public RunPlan PlanOf(ulong seed)
     {
         long micros = (long)((Minutes ?? (Feeds ? FeedRuns.Minutes : 1)) * TimeSpan.MicrosecondsPerMinute);
@@ -162,7 +164,8 @@ public sealed record CommandLine
         if (Shards is { } shards)
             settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
-            settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
+            // A SET that reached its quorum through hints is not visible immediately.
+            settings = settings with { Sloppy = false };
         if (Rebalance)
             settings = settings with { Changes = settings.Changes.WithRebalances(), Partitions = 32 };
         if (FullMeshNodesMax is { } meshMax)
@@ -191,7 +194,9 @@ public sealed record CommandLine
         return RunPlan.Of(seed, settings, micros) with { Defect = Defect };
     }
 
-    /// <summary>Null when the arguments make no sense; <paramref name="problem"/> says why.</summary>
+    /// <summary>
+    /// Parses the arguments. If they are invalid, returns null and explains why in <paramref name="problem"/>.
+    /// </summary>
     public static CommandLine? TryParse(IReadOnlyList<string> arguments, out string problem)
     {
         var line = new CommandLine();
@@ -215,7 +220,7 @@ public sealed record CommandLine
         return line;
     }
 
-    /// <summary>Options without a value.</summary>
+    /// <summary>Applies an option that takes no value. Returns null if there is no such option.</summary>
     private CommandLine? With(string option) => option switch
     {
         "--verbose" => this with { Verbose = true },

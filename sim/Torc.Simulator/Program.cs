@@ -53,7 +53,8 @@ if (line.Failover || FailoverRun.Stages(line.Provoked))
 
 if (line.Day)
 {
-    foreach (DayResult day in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs).Select(static seed => SimulatedDay.Run(DayPlan.Whole with { Seed = seed })))
+    foreach (DayResult day in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
+        .Select(static seed => SimulatedDay.Run(DayPlan.Whole with { Seed = seed })))
     {
         Console.Write(day.Report(withNotes: line.Verbose || day.Faults.Any()));
         failures += day.Faults.Any() ? 1 : 0;
@@ -101,7 +102,7 @@ if (line.RecoverySizes.Count > 0)
     return failures == 0 ? 0 : 1;
 }
 
-// Runs share nothing, so that they may run side by side; their order of printing is that of their seeds.
+// Runs share no state, so they can run in parallel. Results are printed in seed order.
 foreach ((RunResult result, double seconds) in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
     .WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(Run))
 {

@@ -7,28 +7,31 @@ using BenchmarkDotNet.Running;
 namespace Torc.Benchmarks.Baselines;
 
 /// <summary>
-/// <c>check</c> compares with <c>baseline.json</c> beside the project, <c>record</c> writes it. What looks worse is run again
-/// before it is believed. Exit code 1: something got slower or allocates more; 2: the check could not be made.
+/// Implements <c>check</c>, which compares the benchmarks with the project's <c>baseline.json</c>, and <c>record</c>,
+/// which writes that file. A suspected regression is measured again before it is reported. The exit code is 1 if a
+/// benchmark is slower or allocates more, and 2 if the check could not run.
 /// </summary>
 public static class BaselineCommands
 {
     public const string Help = """
-        Benchmarks of Torc's parts. From the root of the repository, with
+        Microbenchmarks of Torc's components. Run them from the root of the repository with
         dotnet run -c Release --project bench/Torc.Benchmarks --
 
-          check [PART...]    short runs beside the recorded baseline; says which got slower, and exits with 1 if any did
-          record [PART...]   records the baseline, or only the parts named, anew
-          answer PORT        a server that answers Redis commands and keeps nothing: the floor of bench/compare
-          loops              the processor time of an operation on two event loops beside one, without sockets
+          check [PART...]    compare short runs with the recorded baseline, and exit with 1 if any got slower
+          record [PART...]   record a new baseline, for all benchmarks or only the named ones
+          answer PORT        run a stub server with canned Redis replies, as a lower bound for bench/compare
+          loops              compare the CPU time per operation of one and two event loops, without sockets
           --filter '*Row*'   long runs by BenchmarkDotNet; --help lists its own options, --list flat the benchmarks
 
-        A PART is a piece of a benchmark's name: RowMerge, Find.
+        A PART is a substring of a benchmark's name, such as RowMerge or Find.
         """;
 
     private const int Worse = 1;
     private const int Failed = 2;
 
-    /// <summary>What looks worse is measured so many times more; the recording takes the better one of two.</summary>
+    /// <summary>
+    /// The maximum number of times that a suspected regression is measured again. The best run counts.
+    /// </summary>
     private const int RunsAgainMax = 2;
 
     public static int Check(string[] parts)
@@ -66,7 +69,9 @@ public static class BaselineCommands
         return 0;
     }
 
-    /// <summary>Runs the chosen benchmarks, the reference always among them.</summary>
+    /// <summary>
+    /// Runs the chosen benchmarks, and always the reference benchmark, which measures the machine's speed.
+    /// </summary>
     private static List<Measurement> Run(Func<string, bool> isChosen)
     {
         var found = new List<Measurement>();
@@ -96,7 +101,8 @@ public static class BaselineCommands
     private static Measurement Measure(BenchmarkReport report)
     {
         if (report.ResultStatistics is not { } statistics)
-            throw new InvalidOperationException($"{NameOf(report.BenchmarkCase)} gave no result: {string.Join("; ", report.ExecuteResults.SelectMany(static result => result.Errors))}");
+            throw new InvalidOperationException($"{NameOf(report.BenchmarkCase)} gave no result: "
+                + $"{string.Join("; ", report.ExecuteResults.SelectMany(static result => result.Errors))}");
         return new Measurement(
             NameOf(report.BenchmarkCase), Math.Round(statistics.Median, 3), Math.Round(statistics.InterquartileRange, 3),
             report.GcStats.GetBytesAllocatedPerOperation(report.BenchmarkCase) ?? 0);
@@ -106,7 +112,7 @@ public static class BaselineCommands
     {
         Console.WriteLine();
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"The machine takes {Comparison.MachineRatio(baseline, measured):0.00} of the time that it took for the baseline; ratios are without that."));
+            $"This machine takes {Comparison.MachineRatio(baseline, measured):0.00} times as long as the baseline's; the ratios are corrected for that."));
         Console.WriteLine($"{"",-48} {"then",12} {"now",12} {"ratio",6} {"allocated",12}");
         foreach (Compared one in all)
         {

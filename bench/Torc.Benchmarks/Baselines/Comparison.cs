@@ -1,33 +1,39 @@
 namespace Torc.Benchmarks.Baselines;
 
-/// <summary>What a benchmark has become since the baseline.</summary>
+/// <summary>How a benchmark's result differs from the baseline.</summary>
 public enum Change
 {
     Same,
     Faster,
     Slower,
 
-    /// <summary>Not slower, but it allocates more.</summary>
+    /// <summary>The benchmark is not slower, but allocates more.</summary>
     AllocatesMore,
 
-    /// <summary>Only in the run: it wants to be recorded.</summary>
+    /// <summary>The benchmark is not in the baseline yet, and needs to be recorded.</summary>
     New,
 
-    /// <summary>Only in the baseline: it is gone, or was not asked for.</summary>
+    /// <summary>
+    /// The benchmark is only in the baseline, because it was removed or was not selected for this run.
+    /// </summary>
     Missing,
 }
 
-/// <summary>One benchmark beside its baseline; <paramref name="Ratio"/> is now through then, after the correction for the machine.</summary>
+/// <summary>
+/// A benchmark's recorded and current results. <paramref name="Ratio"/> is the current time divided by the recorded
+/// time, corrected for the speed of the machine.
+/// </summary>
 public sealed record Compared(string Name, Measurement? Then, Measurement? Now, double Ratio, Change Change)
 {
-    /// <summary>Whether the check fails for it.</summary>
+    /// <summary>Whether this is a regression, which fails the check.</summary>
     public bool IsWorse => Change is Change.Slower or Change.AllocatesMore;
 }
 
 /// <summary>
-/// Tells a change from noise. Times count as changed beyond 15 percent, or beyond three times both runs' spread where that is
-/// more, but never less than half as much again; what is allocated counts to the byte. The reference, a loop that uses none of Torc's code, says how fast the machine
-/// is now, and times are divided by its ratio: a baseline from another machine, or a busy neighbour, is no regression.
+/// Distinguishes real performance changes from noise. A time counts as changed if it differs by more than three times
+/// the combined spread of both runs; this tolerance is clamped to between 15 and 50 percent. Allocations are compared
+/// exactly. The reference benchmark, a loop that uses none of Torc's code, measures the machine's current speed. Times
+/// are scaled by it, so that a baseline from another machine, or a noisy neighbor, does not look like a regression.
 /// </summary>
 public static class Comparison
 {
@@ -37,13 +43,16 @@ public static class Comparison
 
     private const double SpreadsAllowed = 3;
 
-    /// <summary>How much slower the machine is now; 1 when the reference is not in both.</summary>
+    /// <summary>
+    /// Returns the factor by which the machine is slower than when the baseline was recorded, or 1 if either run lacks
+    /// the reference benchmark.
+    /// </summary>
     public static double MachineRatio(Baseline then, IReadOnlyList<Measurement> now) =>
         Find(then.Measurements, ReferenceName) is { } before && Find(now, ReferenceName) is { } after
             ? after.MedianNanoseconds / before.MedianNanoseconds
             : 1;
 
-    /// <summary>All benchmarks of either side, by name, without the reference.</summary>
+    /// <summary>Compares every benchmark that is in either run, except the reference, in name order.</summary>
     public static IReadOnlyList<Compared> Compare(Baseline then, IReadOnlyList<Measurement> now)
     {
         double machine = MachineRatio(then, now);
@@ -55,16 +64,24 @@ public static class Comparison
             .Select(name => Compare(name, Find(then.Measurements, name), Find(now, name), machine))];
     }
 
-    /// <summary>Of two runs of one benchmark the better one, because noise only ever adds; with the spread of the wider one.</summary>
+    /// <summary>
+    /// Combines two runs of a benchmark. Takes the lower time and allocation, because noise only increases them, and
+    /// the wider spread.
+    /// </summary>
     public static Measurement Better(Measurement one, Measurement other) => new(
         one.Name, Math.Min(one.MedianNanoseconds, other.MedianNanoseconds), Math.Max(one.SpreadNanoseconds, other.SpreadNanoseconds),
         Math.Min(one.AllocatedBytes, other.AllocatedBytes));
 
-    /// <summary>The first run, each benchmark replaced by the better one of both where the second has it too.</summary>
+    /// <summary>
+    /// Returns the benchmarks of the first run, with the better result for those that the second run repeated.
+    /// </summary>
     public static IReadOnlyList<Measurement> Better(IReadOnlyList<Measurement> first, IReadOnlyList<Measurement> second) =>
         [.. first.Select(one => Find(second, one.Name) is { } other ? Better(one, other) : one)];
 
-    /// <summary>A baseline with some benchmarks measured anew: their times as they would have been on its machine, its reference as it was.</summary>
+    /// <summary>
+    /// Merges new measurements into a baseline. Their times are scaled to the speed of the baseline's machine, and the
+    /// baseline keeps its reference measurement.
+    /// </summary>
     public static IReadOnlyList<Measurement> Merge(Baseline old, IReadOnlyList<Measurement> measured)
     {
         double machine = MachineRatio(old, measured);

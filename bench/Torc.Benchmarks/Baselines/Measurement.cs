@@ -1,8 +1,10 @@
 namespace Torc.Benchmarks.Baselines;
 
-/// <summary>One benchmark's figures: nanoseconds of one operation as the median over iterations, and their spread.</summary>
-/// <param name="Name">Class and method.</param>
-/// <param name="MedianNanoseconds">Of one operation.</param>
-/// <param name="SpreadNanoseconds">Between the quartiles of the iterations: how far apart two honest runs may be.</param>
-/// <param name="AllocatedBytes">For one operation, on the managed heap.</param>
+/// <summary>The result of one benchmark.</summary>
+/// <param name="Name">The benchmark's class and method.</param>
+/// <param name="MedianNanoseconds">The time per operation, as the median over all iterations.</param>
+/// <param name="SpreadNanoseconds">
+/// The interquartile range of the iterations, which estimates the noise between runs.
+/// </param>
+/// <param name="AllocatedBytes">The bytes allocated on the managed heap per operation.</param>
 public sealed record Measurement(string Name, double MedianNanoseconds, double SpreadNanoseconds, long AllocatedBytes);

@@ -11,8 +11,8 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Benchmarks.Floor;
 
 /// <summary>
-/// Reads Redis commands on Torc's transport and answers each with the same words: what a request costs before a server does anything for
-/// it. GET has a value of 100 bytes, DBSIZE is 0, everything else is OK.
+/// A stub server that reads Redis commands through Torc's transport and sends canned replies. It measures the cost of a
+/// request apart from executing it. GET returns 100 bytes, DBSIZE returns 0, and other commands return OK.
 /// </summary>
 internal static class AnsweringServer
 {
@@ -22,12 +22,12 @@ internal static class AnsweringServer
     private static readonly byte[] Zero = ":0\r\n"u8.ToArray();
     private static readonly byte[] Value = Encoding.ASCII.GetBytes($"$100\r\n{new string('x', 100)}\r\n");
 
-    /// <summary>Serves a port of the loopback address until the process is ended.</summary>
+    /// <summary>Listens on a loopback port until the process is terminated.</summary>
     public static async Task<int> Run(string portText)
     {
         if (!ushort.TryParse(portText, CultureInfo.InvariantCulture, out ushort port))
         {
-            await Console.Error.WriteLineAsync($"'{portText}' is no port; a number from 1 to 65535 is");
+            await Console.Error.WriteLineAsync($"'{portText}' is not a valid port. Use a number from 1 to 65535.");
             return Failed;
         }
         var failed = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -63,12 +63,12 @@ internal static class AnsweringServer
         }
         catch (Exception error) when (error is IOException or InvalidOperationException or ConnectionAbortedException)
         {
-            // The client is gone: nothing is left to say to it.
+            // The client has disconnected, so the error cannot be reported to it.
         }
         await connection.DisposeAsync();
     }
 
-    /// <summary>False: the client sent what is no command.</summary>
+    /// <summary>Replies to each complete command in the input. Returns false on a protocol error.</summary>
     private static bool TryAnswer(ReadOnlySpan<byte> input, RespCommandReader reader, CommandBuffer command, ByteWriter replies)
     {
         while (true)

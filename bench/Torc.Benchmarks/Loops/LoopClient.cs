@@ -4,7 +4,10 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Benchmarks.Loops;
 
-/// <summary>A client without a socket. It sends batches of commands from a loop, each when the one before is answered, and looks only at how long replies are.</summary>
+/// <summary>
+/// An in-process client that runs on an event loop, without a socket. It sends each batch of commands when the previous
+/// batch has been answered, and checks only the length of the replies.
+/// </summary>
 internal sealed class LoopClient(EventLoop loop, byte[][] batches, int replyBytes, CountdownEvent done) : PipeWriter, IDuplexPipe, IRoundWork
 {
     private readonly Pipe _commands = new(new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));

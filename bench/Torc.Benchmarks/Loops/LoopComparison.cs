@@ -12,8 +12,14 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Benchmarks.Loops;
 
-/// <summary>The processor time of an operation on two event loops beside that on one: whole nodes in memory, in this process, with uniform keys and without sockets.</summary>
-/// <remarks>Two nodes of one loop each share nothing but the machine: what they cost at once is the least that two loops can.</remarks>
+/// <summary>
+/// Compares the CPU time per operation of a node with two event loops and a node with one. The nodes run in this
+/// process, with in-memory storage, uniformly distributed keys and no sockets.
+/// </summary>
+/// <remarks>
+/// Two single-loop nodes are also measured while they run concurrently. They share only the machine, so their cost is a
+/// lower bound for a node with two loops.
+/// </remarks>
 internal static class LoopComparison
 {
     private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100;
@@ -45,7 +51,9 @@ internal static class LoopComparison
             ];
             rounds = rounds[Slices..]; // the first pass creates the keys and warms up
             Console.WriteLine(
-                $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, {Median(rounds, static round => round.Two):F2} on two, ratio {Median(rounds, static round => round.Two / round.One):F2}; "
+                $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, "
+                + $"{Median(rounds, static round => round.Two):F2} on two, "
+                + $"ratio {Median(rounds, static round => round.Two / round.One):F2}; "
                 + $"two nodes at once {Median(rounds, static round => round.Apart / round.One):F2}");
         }
         return 0;
@@ -64,7 +72,9 @@ internal static class LoopComparison
 
     private static double Median<T>(T[] rounds, Func<T, double> figure) => rounds.Select(figure).Order().ElementAt(rounds.Length / 2);
 
-    /// <summary>Every load draws the same keys.</summary>
+    /// <summary>
+    /// Encodes the pipelined batches of a workload. The seed is fixed, so all workloads use the same keys.
+    /// </summary>
     private static byte[][] BatchesOf(Func<int, string[]> command)
     {
         var random = new SeededRandom(1);
@@ -79,7 +89,7 @@ internal static class LoopComparison
         return batches;
     }
 
-    /// <summary>It runs until the process ends.</summary>
+    /// <summary>An in-memory node with the given number of event loops. It runs until the process exits.</summary>
     private sealed class NodeOnLoops
     {
         private readonly EventLoop[] _loops;

@@ -4,7 +4,10 @@ using Torc.Storage.Directory;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>A directory of a million keys, far larger than the caches, asked for keys at random. One operation is one key.</summary>
+/// <summary>
+/// Measures random access to a key directory (a shard's hash index) with a million keys, which is far larger than the
+/// CPU caches. Times are per key.
+/// </summary>
 public class KeyDirectoryBenchmarks
 {
     private const int Keys = 1_000_000;
@@ -81,7 +84,9 @@ public class KeyDirectoryBenchmarks
         return sum;
     }
 
-    /// <summary>Keys are their own addresses, so that the directory can ask for hashes without a log.</summary>
+    /// <summary>
+    /// Uses each log address as its own key, so that the directory can get hashes without a real log.
+    /// </summary>
     private sealed class AddressesAsKeys : IHashSource
     {
         public static ulong HashOf(long address) => StableHash.Combine(7, (ulong)address);

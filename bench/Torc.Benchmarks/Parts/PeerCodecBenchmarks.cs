@@ -6,7 +6,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>A frame of 64 messages to a peer and back out of its bytes, checksum included. One operation is one message.</summary>
+/// <summary>
+/// Measures encoding and decoding a frame of 64 peer messages, including its checksum. Times are per message.
+/// </summary>
 public class PeerCodecBenchmarks
 {
     private const int Messages = 64;

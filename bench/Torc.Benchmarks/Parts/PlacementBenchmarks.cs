@@ -5,7 +5,7 @@ using Torc.Core.Placement;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>From a key to its replicas, in a map of nine nodes. One operation is one key.</summary>
+/// <summary>Measures looking up a key's replicas in a cluster map with nine nodes. Times are per key.</summary>
 public class PlacementBenchmarks
 {
     private const int Keys = 64;

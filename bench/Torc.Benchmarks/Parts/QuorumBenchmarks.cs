@@ -5,7 +5,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>The machines that count replies, from the first to the decision: three replicas, two required.</summary>
+/// <summary>
+/// Measures the state machines that count replica replies, from the first reply to the decision, with a quorum of two
+/// out of three.
+/// </summary>
 public class QuorumBenchmarks
 {
     private const int Replicas = 3;

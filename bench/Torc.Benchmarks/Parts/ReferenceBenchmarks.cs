@@ -2,7 +2,7 @@ using BenchmarkDotNet.Attributes;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>A loop that uses nothing of Torc: how fast this machine is at this moment.</summary>
+/// <summary>Measures the machine's current speed with a loop that uses none of Torc's code.</summary>
 public class ReferenceBenchmarks
 {
     private const int Steps = 1_000;

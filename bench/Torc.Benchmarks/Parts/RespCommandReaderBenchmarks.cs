@@ -5,7 +5,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>Commands as redis-benchmark sends them, 64 to a read: 22 bytes of key, 100 of value. One operation is one command.</summary>
+/// <summary>
+/// Measures parsing commands like those of redis-benchmark, with 16-byte keys, 100-byte values and 64 commands per
+/// read. Times are per command.
+/// </summary>
 public class RespCommandReaderBenchmarks
 {
     private const int Commands = 64;

@@ -5,7 +5,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>Joins a stored 100-byte string with what a command changes, both encoded, as a replica does it for each write.</summary>
+/// <summary>
+/// Measures merging an encoded write into a stored 100-byte string, as a replica does for each write.
+/// </summary>
 public class RowMergeBenchmarks
 {
     private static readonly Version Before = new(1UL << 40, 1);
@@ -17,15 +19,15 @@ public class RowMergeBenchmarks
     private readonly byte[] _expiry = Encode(static to => RowWriter.Expiry(to, After, Before, RowKind.String, deadlineMs: 1_800_000_000_000));
     private readonly ByteWriter _merged = new();
 
-    /// <summary>SET: replaces all.</summary>
+    /// <summary>SET replaces the entire row.</summary>
     [Benchmark]
     public MergeOutcome Set() => Merge(_set, MergeOutcome.TookRight);
 
-    /// <summary>INCR: another cell on the same base.</summary>
+    /// <summary>INCR writes a newer value that is based on the same SET as the stored row.</summary>
     [Benchmark]
     public MergeOutcome Increment() => Merge(_cell, MergeOutcome.TookRight);
 
-    /// <summary>EXPIRE: neither side is the result.</summary>
+    /// <summary>EXPIRE combines the stored value with the new expiry time.</summary>
     [Benchmark]
     public MergeOutcome Expire() => Merge(_expiry, MergeOutcome.Combined);
 

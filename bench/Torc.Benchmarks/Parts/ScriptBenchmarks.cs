@@ -4,7 +4,7 @@ using Torc.Scripts;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>A run of a script, with replies that are there at once.</summary>
+/// <summary>Measures running a Lua script whose Redis calls get immediate, canned replies.</summary>
 public class ScriptBenchmarks
 {
     private readonly ScriptMachine _machine = new(new ScriptLimits());
@@ -23,11 +23,11 @@ public class ScriptBenchmarks
     [GlobalCleanup]
     public void Free() => _machine.Dispose();
 
-    /// <summary>A script with one command: what EVALSHA adds to it.</summary>
+    /// <summary>Runs a script with a single command, which shows the overhead of EVALSHA.</summary>
     [Benchmark]
     public int CallGet() => Run(_callGet);
 
-    /// <summary>About 2,000 calls of a function.</summary>
+    /// <summary>Runs a script that makes about 2,000 Lua function calls.</summary>
     [Benchmark]
     public int Compute() => Run(_compute);
 

@@ -6,12 +6,17 @@ using Torc.Storage.Disk;
 
 namespace Torc.Benchmarks.Parts;
 
-/// <summary>A shard's store in memory with 100-byte rows. One operation is one record, of 64 in a batch.</summary>
+/// <summary>
+/// Measures a shard's store in memory mode, with 100-byte rows in batches of 64. Times are per record.
+/// </summary>
 public class ShardStoreBenchmarks
 {
     private const int Keys = 300_000;
 
-    /// <summary>Records written before measuring: the budget twice over, so that every segment was used before.</summary>
+    /// <summary>
+    /// The number of records written before measuring. They total twice the memory budget, so that no segment is used
+    /// for the first time during the measurement.
+    /// </summary>
     private const int WrittenBefore = 2_000_000;
 
     private const int Batch = 64;
@@ -42,7 +47,7 @@ public class ShardStoreBenchmarks
     [GlobalCleanup]
     public void Close() => _store.Dispose();
 
-    /// <summary>Replaces records: finds the old one and writes the new one into its place, as a store in memory does.</summary>
+    /// <summary>Finds existing records and overwrites them in place, as the store does in memory mode.</summary>
     [Benchmark(OperationsPerInvoke = Batch)]
     public void Put()
     {
@@ -107,7 +112,7 @@ public class ShardStoreBenchmarks
 
     private RecordKey KeyAt(int index) => new(0, 0, _hashes[index], _keys.AsSpan(index * KeyBytes, KeyBytes));
 
-    /// <summary>Memory mode opens no file.</summary>
+    /// <summary>A stub disk, which is sufficient because memory mode opens no files.</summary>
     private sealed class NoDisk : IDisk
     {
         public static readonly NoDisk Instance = new();

@@ -2,12 +2,15 @@ using System.Globalization;
 
 namespace Torc.Benchmarks.Profiles;
 
-/// <summary>Combines the recordings of several processes.</summary>
+/// <summary>Combines the profile-guided optimization (PGO) data that several processes have recorded.</summary>
 internal static class ProfileMerge
 {
     internal const string NoSample = "NULL";
 
-    /// <summary>A method that ran less often would mislead the compiler about which of its branches are rare.</summary>
+    /// <summary>
+    /// Methods whose counters are all below this value are omitted, because they would mislead the compiler about which
+    /// branches are rare.
+    /// </summary>
     private const int CountMin = 100;
 
     internal static IEnumerable<RecordedMethod> Merge(IEnumerable<RecordedMethod> methods) =>
@@ -22,7 +25,7 @@ internal static class ProfileMerge
         Probe[] probes = [.. recordings[0].Probes];
         for (int index = 0; index < probes.Length; index++)
         {
-            // The probe before a call's samples counts those calls.
+            // A probe that samples a call site's targets follows the probe that counts the site's calls.
             string[] values = probes[index].IsCounter
                 ? [recordings.Sum(one => one.Probes[index].Count).ToString(CultureInfo.InvariantCulture)]
                 : Resample([.. recordings.Select(one => (one.Probes[index - 1].Count, one.Probes[index].Values))]);
@@ -31,7 +34,9 @@ internal static class ProfileMerge
         return recordings[0] with { Probes = probes };
     }
 
-    /// <summary>Gives each name as many samples as its share of all calls.</summary>
+    /// <summary>
+    /// Merges the samples of a call site, so that each target appears in proportion to its share of all calls.
+    /// </summary>
     private static string[] Resample((long Calls, string[] Samples)[] recordings)
     {
         int size = recordings[0].Samples.Length;

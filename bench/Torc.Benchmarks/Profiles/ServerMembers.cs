@@ -3,7 +3,7 @@ using Torc.Server.Hosting;
 
 namespace Torc.Benchmarks.Profiles;
 
-/// <summary>Finds the types and methods that a recording names, in the server's assemblies.</summary>
+/// <summary>Finds the types and methods that a recorded JIT profile refers to, in the server's assemblies.</summary>
 internal static class ServerMembers
 {
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static
@@ -18,8 +18,8 @@ internal static class ServerMembers
         .ToDictionary(static type => type.FullName!);
 
     /// <summary>
-    /// Returns null for generic code, which is recorded without its type arguments, and for overloads whose IL has the
-    /// same length.
+    /// Finds a recorded method. Returns null for generic code, which is recorded without its type arguments, and for
+    /// overloads whose IL has the same length.
     /// </summary>
     internal static MethodBase? Find(RecordedMethod method)
     {

@@ -2,7 +2,7 @@ using Torc.Aspire.Hosting;
 
 IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(args);
 
-// Here the store is this checkout's own program. Where the application is published, it is a container.
+// In development, Torc runs from this checkout's executable. A published application runs it as a container.
 IResourceBuilder<ITorcResource> store = builder.ExecutionContext.IsPublishMode
     ? builder.AddTorc("store").WithDataVolume()
     : builder.AddTorcExecutable("store", "../../../torc").WithDataDirectory(builder.Configuration["Data"] ?? "torc-data");

@@ -4,7 +4,7 @@ namespace Torc.Simulator.ActiveActive;
 
 /// <summary>Checks the calls of <see cref="SiteClient"/>s against the guarantees of the active-active policy.</summary>
 /// <param name="faults">The faults of the run.</param>
-/// <param name="reported">The lost writes that the nodes of each site have reported, added up.</param>
+/// <param name="reported">The total number of lost writes that the nodes have reported, by key and site.</param>
 internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string Key, int Site), long> reported)
 {
     public const int AtomicityInvariant = 26, AvailabilityInvariant = 27, ReportInvariant = 28;
@@ -17,14 +17,17 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
     public bool IsDuringCut(SiteCall call) =>
         faults.Cuts.Exists(cut => cut.FromMicros < call.StartMicros && call.EndMicros < cut.UntilMicros);
 
-    /// <summary>A site without faults serves all of its local commands.</summary>
+    /// <summary>Checks that each site without faults served all of its local commands.</summary>
     public void CheckAvailability(SiteCall[] calls)
     {
         foreach (SiteCall call in calls.Where(call => MustSucceed(call) && !call.IsDone))
             Fail(AvailabilityInvariant, $"a local command failed: {call}");
     }
 
-    /// <summary>Nine in ten of those commands are faster than a round trip between sites, apart from paging.</summary>
+    /// <summary>
+    /// Checks that 90% of the local commands at healthy sites took less than a round trip between sites. Commands that
+    /// overlap the conversion of their key to a paged collection are exempt.
+    /// </summary>
     public void CheckLatency(SiteCall[] calls, long roundTripMicros)
     {
         SiteCall[] local = Array.FindAll(calls, call => MustSucceed(call) && !call.OverlapsPaging);
@@ -67,7 +70,10 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
     private static bool CannotLose(SiteCall write) =>
         write.Action == SiteAction.AddGlobally || write.Key.Owner is not null;
 
-    /// <summary>A read sees all earlier global writes, and those of its own site that have no competitor.</summary>
+    /// <summary>
+    /// Checks that each read saw all earlier global writes, and the earlier writes of its own site if no other site
+    /// writes the key locally.
+    /// </summary>
     private void CheckReads(SiteCall[] calls)
     {
         SiteCall[] writes = [.. calls.Where(static call => call.IsAcknowledgedAdd && CannotLose(call))];
@@ -88,7 +94,8 @@ internal sealed class SiteChecker(SiteFaults faults, IReadOnlyDictionary<(string
             Fail(AtomicityInvariant, $"a write was lost: {write}");
         foreach (IGrouping<int, SiteCall> site in lost.Where(write => !CannotLose(write)).GroupBy(write => write.Site))
         {
-            // The number is an estimate if the winner may be built on an attempt that this site had abandoned.
+            // The reported count is only an estimate if the winning value may be based on a write attempt that this
+            // site abandoned. In that case, a single report is enough.
             int expected = key.HasGlobalWrites || HasFaults(site.Key) ? 1 : site.Count();
             long count = reported.GetValueOrDefault((key.Name, site.Key));
             if (count < expected)

@@ -22,7 +22,10 @@ internal enum SiteAction
 internal sealed record SiteCall(
     int Site, TokenKey Key, SiteAction Action, string Token, long StartMicros, long EndMicros, RespValue? Reply)
 {
-    /// <summary>The key was being ordered for its first paging, which needs all replicas, during the call.</summary>
+    /// <summary>
+    /// Whether the call overlapped the sorting of its key's elements, which precedes the conversion to a paged
+    /// collection and needs all replicas.
+    /// </summary>
     public bool OverlapsPaging { get; init; }
 
     public bool IsDone => Reply is { IsError: false };
@@ -61,7 +64,10 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
 
     private int Site => number % sites;
 
-    /// <summary>Calls come in bursts on a common beat and on common keys, so that few cause many races.</summary>
+    /// <summary>
+    /// Schedules the next call. All clients send bursts at the same times and to the same keys, so that a small number
+    /// of calls causes many races.
+    /// </summary>
     public void Start() => _caller.After(
         random.Between(0, 1_000)
             + (Calls.Count % CallsPerBeat == 0 ? BeatMicros - (context.Queue.NowMicros % BeatMicros) : 0),
@@ -96,8 +102,9 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
     }
 
     /// <summary>
-    /// A site's first client makes the global writes, and its second competes with them. The other two stay away from
-    /// those keys, because a transaction that a cut interrupts keeps its keys locked.
+    /// Picks the next key and action. A site's first client makes the global writes, and its second competes with them.
+    /// The other two avoid those keys, because a transaction that is interrupted by a network partition keeps its keys
+    /// locked.
     /// </summary>
     private (TokenKey Key, SiteAction Action) Draw(long nowMicros)
     {

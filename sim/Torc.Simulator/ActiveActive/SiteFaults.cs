@@ -6,10 +6,12 @@ using Torc.Simulator.Network;
 
 namespace Torc.Simulator.ActiveActive;
 
-/// <summary>A time in which a site was cut off, or had a fault of its own.</summary>
+/// <summary>An interval during which a site was cut off from the others, or had an internal fault.</summary>
 internal readonly record struct Outage(int Site, long FromMicros, long UntilMicros);
 
-/// <summary>Schedules cuts between sites, and faults of single nodes and links within a site.</summary>
+/// <summary>
+/// Schedules network partitions (cuts) between sites, and faults of single nodes and links within a site.
+/// </summary>
 internal sealed class SiteFaults(LoadedCluster cluster, int sites, SeededRandom random)
 {
     private bool _hasWiped;
@@ -24,7 +26,10 @@ internal sealed class SiteFaults(LoadedCluster cluster, int sites, SeededRandom 
             cluster.Callers.Network.SetExtraDelay(from, to, oneWayMicros);
     }
 
-    /// <summary>One site never has a fault of its own, so it must serve its clients throughout.</summary>
+    /// <summary>
+    /// Schedules the faults of a run. Only one site gets internal faults, so the others must serve their clients
+    /// throughout.
+    /// </summary>
     public void Schedule(long untilMicros)
     {
         foreach ((long from, long until) in Intervals(untilMicros, microsMax: 5_000_000))
@@ -91,7 +96,10 @@ internal sealed class SiteFaults(LoadedCluster cluster, int sites, SeededRandom 
         cluster.Queue.At(outage.UntilMicros, ClusterContext.Label(outage.Site), end);
     }
 
-    /// <summary>Each interval begins just after a beat of the clients, when their calls are in progress.</summary>
+    /// <summary>
+    /// Generates fault intervals. Each begins just after the clients have sent a burst of calls, while those calls are
+    /// in progress.
+    /// </summary>
     private IEnumerable<(long From, long Until)> Intervals(long untilMicros, long microsMax)
     {
         for (long now = cluster.Queue.NowMicros; ;)

@@ -11,7 +11,10 @@ internal enum TokenType
 }
 
 /// <summary>A key to which each write adds a unique token, so its value shows which writes ran how often.</summary>
-/// <param name="Generation">Clients move on to new keys, so that one report cannot excuse every later loss.</param>
+/// <param name="Generation">
+/// Increases over time, so that clients move on to new keys and a single conflict report cannot account for every later
+/// lost write.
+/// </param>
 /// <param name="Type">The data type.</param>
 /// <param name="Owner">The only site that writes the key at a local level, or null if all sites do.</param>
 /// <param name="HasGlobalWrites">All sites also write the key with scripts, transactions or list commands.</param>

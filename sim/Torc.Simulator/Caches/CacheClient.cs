@@ -6,15 +6,17 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Caches;
 
 /// <summary>
-/// Writes ever new keys with a deadline that no run reaches, and writes and reads earlier ones again. Nobody else has its keys, so it knows what each may hold.
-/// Invariant 16: a read shows the last acknowledged value or none, and once it showed none, none until the key is written again.
+/// A client that keeps creating keys, with a TTL that outlasts the run, and rereads and overwrites recent keys. It is
+/// the only writer of its keys, so it knows their possible values.
+/// It checks invariant 16: a read returns the last acknowledged value or nil, and after a nil, the key stays absent
+/// until it is written again.
 /// </summary>
 internal sealed class CacheClient(CallerContext context, CacheWorkload workload, int index, SeededRandom random, Action<string, string> wrong)
 {
     private const long PatienceMicros = 8_000_000;
     private const int Pipeline = 6;
 
-    /// <summary>Of its keys the last so many are used again.</summary>
+    /// <summary>The number of most recent keys that the client reuses.</summary>
     private const int RecentKeys = 300;
 
     private readonly Caller _caller = new(context, index, random.Fork("connections"));
@@ -24,7 +26,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
 
     public bool IsBusy => _caller.IsBusy;
 
-    /// <summary>Reads that found a key gone.</summary>
+    /// <summary>The number of reads that discovered an eviction.</summary>
     public long Missed { get; private set; }
 
     public void Start() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
@@ -57,7 +59,9 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         return _keys[^1];
     }
 
-    /// <summary>With GET a write is a change that reads first.</summary>
+    /// <summary>
+    /// Picks a command for the key. Some SETs have the GET option, which makes them read-modify-writes.
+    /// </summary>
     private string[] CommandFor(Key key)
     {
         if (key.WasWritten && random.Chance(0.6))
@@ -89,7 +93,8 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         }
         else if (reply.Text != key.Value && !key.Unknown.Contains(reply.Text))
         {
-            wrong(key.Name, $"at {context.Queue.NowMicros} us {key.Name} shows write {reply.Text.TrimEnd('.')}, and was {key.Value?.TrimEnd('.') ?? "evicted"}");
+            wrong(key.Name, $"at {context.Queue.NowMicros} us {key.Name} shows write {reply.Text.TrimEnd('.')}, "
+                + $"and was {key.Value?.TrimEnd('.') ?? "evicted"}");
         }
     }
 
@@ -99,10 +104,12 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
 
         public bool WasWritten { get; set; }
 
-        /// <summary>Null: it was seen to be gone.</summary>
+        /// <summary>
+        /// The last acknowledged value, or null if there is none or a read has found the key evicted.
+        /// </summary>
         public string? Value { get; set; }
 
-        /// <summary>Of writes whose outcome is not known: they may show at any time.</summary>
+        /// <summary>The values of writes with an unknown outcome, which may become visible at any time.</summary>
         public HashSet<string> Unknown { get; } = [];
     }
 }

@@ -4,7 +4,10 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Caches;
 
-/// <summary>All clients of a run that fill a cache, and what they saw against invariant 16.</summary>
+/// <summary>
+/// Runs the clients that fill the cache, and collects their violations of invariant 16 (a key returns its last
+/// acknowledged value or nothing).
+/// </summary>
 internal sealed class CacheClients
 {
     private const int Invariant = 16, FirstClient = 600;
@@ -15,17 +18,21 @@ internal sealed class CacheClients
     public CacheClients(CacheWorkload workload, CallerContext context, SeededRandom random)
     {
         for (int client = FirstClient; client < FirstClient + workload.Clients; client++)
-            _clients.Add(new CacheClient(context, workload, client, random.Fork($"client {client}"), (key, what) => _wrong.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)))));
+            _clients.Add(new CacheClient(context, workload, client, random.Fork($"client {client}"),
+                (key, what) => _wrong.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)))));
     }
 
-    /// <summary>Keys that a client found evicted.</summary>
+    /// <summary>The number of evictions that the clients have observed.</summary>
     public long Missed => _clients.Sum(static client => client.Missed);
 
     public void Start() => _clients.ForEach(static client => client.Start());
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
-    /// <param name="holdsUntilMicros">By key: from then on acknowledged data of it may be lost.</param>
+    /// <summary>Returns the violations that injected data loss does not explain.</summary>
+    /// <param name="holdsUntilMicros">
+    /// Returns the time after which a key's acknowledged writes may have been lost.
+    /// </param>
     public IEnumerable<Violation> Check(Func<string, long> holdsUntilMicros) =>
         _wrong.Where(wrong => wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key)).Select(static wrong => wrong.Violation);
 }

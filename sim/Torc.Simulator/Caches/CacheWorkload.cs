@@ -5,14 +5,14 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Caches;
 
-/// <summary>What clients do that fill nodes with keys which may be evicted.</summary>
+/// <summary>The settings of the clients that fill the nodes with evictable keys.</summary>
 public sealed record CacheWorkload
 {
     public static CacheWorkload None { get; } = new() { Clients = 0 };
 
     public int Clients { get; init; } = 3;
 
-    /// <summary>Memory of each shard; 0: that of its options.</summary>
+    /// <summary>The memory limit of each shard, or 0 to use the limit in the shard's options.</summary>
     public long ShardBytes { get; init; }
 
     public int ValueBytes { get; init; } = 400;
@@ -21,15 +21,21 @@ public sealed record CacheWorkload
     public long PauseMeanMicros { get; init; } = 40_000;
 
     /// <summary>
-    /// Makes the nodes of a run caches that evict keys with a deadline, and gives only these clients such keys. So all other checkers show that nothing else is evicted, and
-    /// that floors which leave nodes out break no other promise.
+    /// Adds the cache workload to a run. The nodes evict only keys with a TTL, and only the cache clients write such
+    /// keys. The other checkers therefore verify that no other key is evicted, and that no other guarantee breaks when
+    /// a cache collects tombstones without waiting for every node.
     /// </summary>
     public static RunSettings Into(RunSettings settings, SeededRandom random)
     {
         EvictionPolicy[] policies = [.. EvictionPolicy.All.Where(static policy => policy.NeedsDeadline)];
         return settings with
         {
-            Cache = new CacheWorkload { ShardBytes = random.Between(32 << 10, 96 << 10), ValueBytes = (int)random.Between(100, 600), PauseMeanMicros = random.Between(30_000, 150_000) },
+            Cache = new CacheWorkload
+            {
+                ShardBytes = random.Between(32 << 10, 96 << 10),
+                ValueBytes = (int)random.Between(100, 600),
+                PauseMeanMicros = random.Between(30_000, 150_000)
+            },
             Node = settings.Node with { Eviction = policies[random.Below(policies.Length)] },
             Workload = settings.Workload with { Families = settings.Workload.Families.Replace('e', 'p') },
             Counts = CountWorkload.None,

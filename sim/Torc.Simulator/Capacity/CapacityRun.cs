@@ -43,7 +43,8 @@ public static class CapacityRun
         victim?.Kill();
         cluster.Run(SettlingMicros);
         clients.RefreshSlots();
-        // No node can do more than read from one other replica with all socket calls shared.
+        // An upper bound for the search: even if socket calls were free, each request would cost one command, and two
+        // messages to read from another replica.
         double high = plan.Nodes * 1e6 / (plan.Costs.CommandMicros + (2 * plan.Costs.MessageMicros));
         CapacityResult result = Bisect(new CapacityTrial(plan, cluster, clients), high) ?? new(plan, 0, [0], 0, 0, []);
         victim?.Start();

@@ -3,13 +3,16 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Simulator.Capacity;
 
-/// <summary>Offers a rate to an idle cluster, and measures what it completes and what that costs.</summary>
+/// <summary>Sends requests to an idle cluster at a fixed rate, and measures the throughput and the CPU cost.</summary>
 internal sealed class CapacityTrial(CapacityPlan plan, LoadedCluster cluster, LoadClients clients)
 {
     /// <summary>A trial lasts this many times the latency bound, so that a small overload builds a backlog.</summary>
     private const int BoundsPerTrialMin = 20;
 
-    /// <summary>A warm-up takes as long as one of the parts, and a clear miss ends the trial after any part.</summary>
+    /// <summary>
+    /// The number of intervals in a trial. The warm-up takes one extra interval, and the trial ends early if the
+    /// cluster is clearly overloaded after an interval.
+    /// </summary>
     private const int Parts = 5;
 
     private const long DrainMicrosMax = 60_000_000;

@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Simulator.Changes;
 
-/// <summary>How often an operator asks for which changes of the cluster.</summary>
+/// <summary>Which topology changes the simulated operator requests, and how often.</summary>
 public sealed record ChangeOptions
 {
     public static readonly ChangeOptions None = new();
@@ -10,24 +10,26 @@ public sealed record ChangeOptions
     /// <summary>Mean time between two requests, in microseconds.</summary>
     public long IntervalMeanMicros { get; init; } = 10_000_000;
 
-    /// <summary>The kinds that this run has; empty when its members stay as they are.</summary>
+    /// <summary>The kinds of change in this run. Empty if the topology never changes.</summary>
     public IReadOnlyList<ChangeKind> Kinds { get; init; } = [];
 
-    /// <summary>Members that the operator leaves at the least; the replication factor when that is more.</summary>
+    /// <summary>The operator does not shrink the cluster below this size, or below the replication factor.</summary>
     public int NodesMin { get; init; } = 3;
 
-    /// <summary>Members that the operator lets in at the most.</summary>
+    /// <summary>The operator does not grow the cluster beyond this size.</summary>
     public int NodesMax { get; init; } = 7;
 
-    /// <summary>Machines that were taken out because they seemed dead for good are switched on again, with all that they had.</summary>
+    /// <summary>
+    /// Whether machines that were removed as permanently dead are restarted later, with their old data.
+    /// </summary>
     public bool DeadReturn { get; init; }
 
-    /// <summary>New machines that may be started in a run.</summary>
+    /// <summary>The maximum number of machines that are added during a run.</summary>
     public int NewMachinesMax { get; init; } = 12;
 
     public bool IsAny => Kinds.Count > 0;
 
-    /// <summary>Adds frequent rebalances, and the joins that scatter the replicas between them.</summary>
+    /// <summary>Adds frequent rebalances, and joins that scatter the replicas again between rebalances.</summary>
     public ChangeOptions WithRebalances() => this with
     {
         Kinds = [.. Kinds, ChangeKind.Join, ChangeKind.Join, .. Enumerable.Repeat(ChangeKind.Rebalance, 3)],
@@ -43,7 +45,7 @@ public sealed record ChangeOptions
         return new ChangeOptions
         {
             IntervalMeanMicros = random.Between(2_000_000, 25_000_000),
-            // Without somebody who comes nobody could go for long.
+            // Always include joins, because otherwise the cluster would soon be too small for any node to leave.
             Kinds = [.. kinds.Append(ChangeKind.Join).Distinct()],
             NodesMin = (int)random.Between(2, 4),
             NodesMax = (int)random.Between(4, 8),

@@ -5,18 +5,21 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Changes;
 
-/// <summary>The machines of a run: those of the first nodes, and spare ones that are started when the operator wants a new node.</summary>
+/// <summary>
+/// The machines of a run: the cluster's initial nodes, and spares that are started when the simulated operator adds a
+/// node.
+/// </summary>
 internal sealed class Machines(PlacementLog placements)
 {
     private readonly List<SimulatedMachine> _all = [];
 
-    /// <summary>All there are, the place of each being its number.</summary>
+    /// <summary>All machines, indexed by machine ID.</summary>
     public IReadOnlyList<SimulatedMachine> All => _all;
 
-    /// <summary>Those that were started and have not been given up.</summary>
+    /// <summary>The machines that have been started and are not retired.</summary>
     public IReadOnlyList<SimulatedMachine> InService { get; private set; } = [];
 
-    /// <summary>The next that was never started; null when all were.</summary>
+    /// <summary>The next machine that has never been started, or null if there is none.</summary>
     public SimulatedMachine? Spare => _all.Find(machine => !machine.IsInstalled);
 
     public void Add(SimulatedMachine machine) => _all.Add(machine);
@@ -28,35 +31,41 @@ internal sealed class Machines(PlacementLog placements)
         Refresh();
     }
 
-    /// <summary>Kills what runs there; it never runs again.</summary>
+    /// <summary>Kills the machine's process and takes the machine out of service.</summary>
     public void Retire(SimulatedMachine machine)
     {
         machine.Retire();
         Refresh();
     }
 
-    /// <summary>A machine that was given up runs again.</summary>
+    /// <summary>Puts a retired machine back into service.</summary>
     public void Return(SimulatedMachine machine)
     {
         machine.Return();
         Refresh();
     }
 
-    /// <summary>The machine of a member by some map.</summary>
+    /// <summary>Returns the machine that a node of a cluster map runs on.</summary>
     public SimulatedMachine Of(NodeInfo node) => _all[SimulatedMachine.IdOf(node.PeerAddress)];
 
-    /// <summary>By the newest map; before the first, nobody is.</summary>
+    /// <summary>
+    /// Returns whether the newest cluster map lists the machine. Returns false until the cluster has formed.
+    /// </summary>
     public bool IsMember(SimulatedMachine machine) => NodeOf(machine) is not null;
 
-    /// <summary>What the newest map says of a machine; null when it is no member.</summary>
-    public NodeInfo? NodeOf(SimulatedMachine machine) => placements.Newest?.Nodes.FirstOrDefault(node => node.PeerAddress == SimulatedMachine.AddressOf(machine.Id));
+    /// <summary>Returns the machine's entry in the newest cluster map, or null if it is not a member.</summary>
+    public NodeInfo? NodeOf(SimulatedMachine machine) =>
+        placements.Newest?.Nodes.FirstOrDefault(node => node.PeerAddress == SimulatedMachine.AddressOf(machine.Id));
 
-    /// <summary>Whether its data count: before the first map everybody's do, or may.</summary>
+    /// <summary>
+    /// Returns whether the machine may store replicas. Until the cluster has formed, any machine may.
+    /// </summary>
     public bool MayHoldData(SimulatedMachine machine) => placements.Newest is null || IsMember(machine);
 
     /// <summary>
-    /// Whether the cluster can do without the disks of a machine: copies of everything and a majority of the voters' votes are left. A vote is lost
-    /// from the wipe until a map names the voter's new birth.
+    /// Returns whether the cluster would survive the loss of a machine's disks: every partition must have another
+    /// replica, and a majority of the voters must still be able to vote. A wiped voter cannot vote until a cluster map
+    /// lists the ID of its new data directory (<c>Birth</c>).
     /// </summary>
     public bool CanLose(SimulatedMachine lost)
     {
@@ -69,10 +78,12 @@ internal sealed class Machines(PlacementLog placements)
         return hasCopies && votes > map.Voters.Count / 2;
     }
 
-    /// <summary>By the newest map.</summary>
+    /// <summary>The machines in the newest cluster map.</summary>
     public IEnumerable<SimulatedMachine> Members => placements.Newest is { } map ? map.Nodes.Select(Of) : [];
 
-    /// <summary>All members go by this map, hold whole copies, and find each other up.</summary>
+    /// <summary>
+    /// Returns whether all members use this map, have all their replicas in sync, and see each other as up.
+    /// </summary>
     public bool AreWhole(ClusterMap map) => map.Nodes.All(node =>
         Of(node).Host?.Node is { } torc && torc.View.Map?.Epoch == map.Epoch && RunObserver.IsWhole(torc)
         && map.Nodes.All(other => torc.View.IsUp(other.Id) && torc.View.IsAlive(other.Id)));

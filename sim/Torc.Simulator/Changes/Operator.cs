@@ -12,9 +12,10 @@ using Torc.Simulator.Time;
 namespace Torc.Simulator.Changes;
 
 /// <summary>
-/// Asks nodes for changes of the cluster as TORC.CLUSTER does, whatever else goes on: a node may be down, cut off, or no member; another change may be
-/// under way. What is refused is forgotten, as a hasty operator does, but for one duty: machines that died for good are taken out, since
-/// nobody else can, after cancelling what waits for them.
+/// A simulated operator who requests topology changes as TORC.CLUSTER does, regardless of the cluster's state: the node
+/// that gets the request may be down, cut off or not a member, and another change may be in progress. Refused requests
+/// are not retried, with one exception. The operator keeps trying to remove permanently dead machines, and first
+/// cancels any change that waits for them, because the cluster cannot recover otherwise.
 /// </summary>
 internal sealed class Operator
 {
@@ -44,7 +45,7 @@ internal sealed class Operator
         _random = random;
     }
 
-    /// <summary>What was asked for, by kind.</summary>
+    /// <summary>The number of requested changes of each kind.</summary>
     public SortedDictionary<ChangeKind, int> Counts { get; } = [];
 
     public void Schedule(IReadOnlyList<PlannedChange> changes)
@@ -56,10 +57,10 @@ internal sealed class Operator
         At(TendMicros, Tend);
     }
 
-    /// <summary>From now on no change is asked for but those without which the cluster cannot become whole.</summary>
+    /// <summary>Stops requesting changes, except for those that the cluster needs to become healthy again.</summary>
     public void Heal() => _isHealed = true;
 
-    /// <summary>No machine that died for good is a member any more, and no change is under way.</summary>
+    /// <summary>Whether all permanently dead machines have been removed, and no change is in progress.</summary>
     public bool IsDone => _placements.Newest is not { } map || (!map.IsChanging && !_machines.Members.Any(machine => machine.IsRetired));
 
     private void Begin(PlannedChange change, SeededRandom random)
@@ -102,7 +103,10 @@ internal sealed class Operator
 
     private static ConsistencyLevel DrawLevel(SeededRandom random) => (ConsistencyLevel)random.Below(Levels.Count);
 
-    /// <summary>Bits that have turned unnoticed in what becomes an only copy are lost for good, whatever is done: where bits turn, two copies at least stay.</summary>
+    /// <summary>
+    /// Picks a random replication factor. Runs that flip bits on disk keep at least two replicas, because undetected
+    /// corruption in the only remaining replica could never be repaired.
+    /// </summary>
     private ReplicationFactor DrawCopies(SeededRandom random, ClusterMap map)
     {
         ReplicationFactor drawn = map.DataCentreCount > 1 && random.Chance(CopiesByDataCentreShare)
@@ -115,7 +119,10 @@ internal sealed class Operator
 
     private bool MayGo(ClusterMap map) => map.Nodes.Count(node => !node.IsGoing) > Math.Max(_settings.Changes.NodesMin, map.ReplicationFactor);
 
-    /// <summary>One loss at a time.</summary>
+    /// <summary>
+    /// Kills a random member permanently, unless the cluster cannot survive that or another machine is still missing
+    /// data.
+    /// </summary>
     private void LoseForGood(SeededRandom random, ClusterMap map)
     {
         SimulatedMachine machine = _machines.Of(Pick(random, map));
@@ -126,7 +133,10 @@ internal sealed class Operator
         Count(ChangeKind.Remove);
     }
 
-    /// <summary>Starts a new machine, unless one waits already, and asks for it wherever it is seen.</summary>
+    /// <summary>
+    /// Starts a spare machine, unless a machine is already waiting to join. Then polls random nodes until one of them
+    /// lists a join candidate, and submits the request to that node.
+    /// </summary>
     private void AskOfCandidate(SeededRandom random, ChangeKind kind, Func<NodeInfo, ChangeRequest> request)
     {
         bool isWaiting = _machines.InService.Any(machine => machine.Host?.Node.View.Membership == MembershipState.Joining);
@@ -139,11 +149,13 @@ internal sealed class Operator
     {
         if (_isHealed || left == 0)
             return;
-        // Later the newest map tells more: a member too many is not let in.
+        // Check the size limit again, because other nodes may have joined since the polling began.
         bool mayCome = kind != ChangeKind.Join || _placements.Newest!.Nodes.Count < _settings.Changes.NodesMax;
         SimulatedMachine asked = PickMachine(random);
         if (mayCome && asked.Host is { } host && !host.Node.View.Candidates.IsEmpty)
-            Ask(asked, kind, view => view.Candidates.IsEmpty ? null : new OperatorRequest.Change(request(view.Candidates[random.Below(view.Candidates.Length)])));
+            Ask(asked, kind, view => view.Candidates.IsEmpty
+                ? null
+                : new OperatorRequest.Change(request(view.Candidates[random.Below(view.Candidates.Length)])));
         else
             At(_queue.NowMicros + AskForCandidateMicros, () => AskOfCandidate(random, kind, request, left - 1));
     }
@@ -152,7 +164,7 @@ internal sealed class Operator
 
     private void Ask(SeededRandom random, ChangeKind kind, Func<ClusterView, OperatorRequest?> wish) => Ask(PickMachine(random), kind, wish);
 
-    /// <summary>Nothing when nothing runs there.</summary>
+    /// <summary>Submits a request to a machine's node. Does nothing if the node is not running.</summary>
     private void Ask(SimulatedMachine machine, ChangeKind kind, Func<ClusterView, OperatorRequest?> wish)
     {
         if (machine.Host is not { } host)
@@ -166,7 +178,7 @@ internal sealed class Operator
         });
     }
 
-    /// <summary>Looks after what nobody else does: former members are switched off at some time, dead ones taken out.</summary>
+    /// <summary>Runs periodic housekeeping: eventually shuts down former members, and removes dead members.</summary>
     private void Tend()
     {
         At(_queue.NowMicros + TendMicros, Tend);
@@ -190,17 +202,22 @@ internal sealed class Operator
             Ask(_random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
     }
 
-    /// <summary>One at a time: several that have not heard yet that they were removed could be a quorum among themselves, which only the operator's word excludes.</summary>
+    /// <summary>
+    /// Restarts a removed machine with its old data. Only one machine at a time may be unaware of its removal, because
+    /// several could form a quorum among themselves. In production, the operator must rule that out.
+    /// </summary>
     private void BringBackTheDead()
     {
-        bool isUnaware = _machines.InService.Any(machine => !_machines.IsMember(machine) && machine.PersistedMap?.Nodes.Any(node => _machines.Of(node) == machine) == true);
+        bool isUnaware = _machines.InService.Any(machine => !_machines.IsMember(machine)
+            && machine.PersistedMap?.Nodes.Any(node => _machines.Of(node) == machine) == true);
         if (!isUnaware && _machines.All.FirstOrDefault(machine => machine.IsRetired && !_machines.IsMember(machine)) is { } machine)
             _machines.Return(machine);
     }
 
     /// <summary>
-    /// A machine that was cut off while the cluster's level rose, because it was to go, is refused by all until it runs the next version. And only from
-    /// a later level on does nobody wait for what a dead member had.
+    /// Restarts the nodes that do not support a cluster level, which upgrades them. A leaving node that was cut off
+    /// while the level rose is refused by its peers until it is upgraded. Also, the removal of a dead member keeps
+    /// waiting for that member's data unless the cluster has reached <see cref="ClusterLevel.GoneNodes"/>.
     /// </summary>
     private void UpgradeThoseBelow(byte level)
     {
@@ -213,10 +230,13 @@ internal sealed class Operator
         }
     }
 
-    /// <summary>What a removal makes of a dead member as long as it lasts.</summary>
+    /// <summary>Returns the state that a dead member has while it is being removed.</summary>
     private static NodeState StateOfRemoved(ClusterMap map) => map.Level >= ClusterLevel.GoneNodes ? NodeState.Gone : NodeState.Leaving;
 
-    /// <summary>A move waits for a copy on the node, for ever.</summary>
+    /// <summary>
+    /// Returns whether a partition move includes the node in its new replica set. If the node is dead, such a move
+    /// never finishes.
+    /// </summary>
     private static bool IsAwaited(ClusterMap map, ushort node)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)

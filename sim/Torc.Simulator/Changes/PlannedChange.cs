@@ -4,39 +4,42 @@ namespace Torc.Simulator.Changes;
 
 public enum ChangeKind
 {
-    /// <summary>A new machine is started with members as its seeds, and let in once it asks.</summary>
+    /// <summary>A new machine starts with members as its seeds, and is admitted when it asks to join.</summary>
     Join,
 
-    /// <summary>A member that lives is to go.</summary>
+    /// <summary>A live member is decommissioned.</summary>
     Leave,
 
-    /// <summary>A machine dies for good; the operator takes its node out.</summary>
+    /// <summary>A machine dies permanently, and the operator removes its node.</summary>
     Remove,
 
-    /// <summary>A new machine takes the place of a member, dead ones first.</summary>
+    /// <summary>A new machine replaces a member, preferably a dead member.</summary>
     Replace,
 
     Weight,
 
-    /// <summary>Another replication factor: one number, or one for each data centre.</summary>
+    /// <summary>Changes the replication factor, either for the whole cluster or per data center.</summary>
     Copies,
 
-    /// <summary>Other default levels of a keyspace.</summary>
+    /// <summary>Changes a database's default consistency levels.</summary>
     Keyspace,
 
-    /// <summary>The change under way is to end early.</summary>
+    /// <summary>Cancels the change that is in progress.</summary>
     Cancel,
 
-    /// <summary>Only in runs that ask for it (<see cref="ChangeOptions.WithRebalances"/>).</summary>
+    /// <summary>Rebalances the partitions. Only used in runs with <see cref="ChangeOptions.WithRebalances"/>.</summary>
     Rebalance,
 }
 
-/// <summary>One thing that the operator wants. <see cref="Seed"/> gives it random numbers of its own, so that leaving others out does not change it.</summary>
+/// <summary>
+/// A topology change that the simulated operator will request. It has its own <see cref="Seed"/>, so that it stays the
+/// same when other changes are dropped to shrink a failing run.
+/// </summary>
 public sealed record PlannedChange(int Number, ChangeKind Kind, long AtMicros, ulong Seed)
 {
     public override string ToString() => $"{Number}: {AtMicros / 1e6:F3} s {Kind}";
 
-    /// <summary>The changes of a run, in order of time.</summary>
+    /// <summary>Generates the changes of a run, in chronological order.</summary>
     public static IReadOnlyList<PlannedChange> Plan(ChangeOptions options, SeededRandom random, long durationMicros)
     {
         var changes = new List<PlannedChange>();

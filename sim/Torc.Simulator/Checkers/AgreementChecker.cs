@@ -1,9 +1,12 @@
 namespace Torc.Simulator.Checkers;
 
-/// <summary>What a replica holds of a key: a digest over every version in the row.</summary>
+/// <summary>A replica's state of one key, as a digest of all versions in the row.</summary>
 public readonly record struct ReplicaRow(int Node, int Partition, string Key, ulong Digest);
 
-/// <summary>Invariant 10: after healing all replicas of a partition hold the same rows. A key that is not reported has digest 0.</summary>
+/// <summary>
+/// Checks invariant 10: after the faults are healed, all replicas of a partition have the same rows. A key that a
+/// replica lacks counts as digest 0.
+/// </summary>
 public static class AgreementChecker
 {
     public static IEnumerable<Violation> Check(IEnumerable<ReplicaRow> rows, Func<int, IReadOnlyList<int>> replicasOf)

@@ -1,9 +1,10 @@
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 1 for read-modify-writes: an append that was acknowledged before another began is in every value the other
-/// made. Appends that overlap may overwrite each other while nodes disagree on who is healthy, so those are let
-/// through, as is whatever a write, delete or expiry may have reset.
+/// Checks invariant 1 (no acknowledged write is lost) for APPEND: if an append was acknowledged before a second append
+/// began, every value that the second produced must contain the first. Concurrent appends are exempt, because they may
+/// overwrite each other while nodes disagree about which nodes are healthy. So are appends that a SET, a delete or an
+/// expiry may have erased.
 /// </summary>
 public static class AppendChecker
 {
@@ -49,21 +50,26 @@ public static class AppendChecker
             && (!other.Precedes(append) || MayOutrank(history, other, observed)));
     }
 
-    /// <summary>A last writer makes a change on its own row, which may be old, before the others refuse it. A read that asks too few may see that.</summary>
+    /// <summary>
+    /// Returns whether the read may have seen an uncommitted attempt of the last append. A node that wrote a key last
+    /// applies the next update to its own row, which may be stale, before the other replicas reject the update. A read
+    /// of too few replicas can see that row.
+    /// </summary>
     private static bool MayBeAttempt(History history, Operation last, int holders, Operation read) =>
         !last.Precedes(read) && holders + history.Meets(read) <= history.Copies(read);
 
     /// <summary>
-    /// A change whose level does not overlap the append's need not have read it, and makes a value with the later stamp that later appends,
-    /// of any level, then build on.
+    /// Returns whether another append may have missed this append, because their replica sets need not overlap. The
+    /// other append then writes a value with a later timestamp, which later appends at any consistency level extend.
     /// </summary>
     private static bool MayHaveMissed(History history, Operation other, Operation append, Operation read) =>
         other.Kind == OperationKind.Append && other.MayHaveApplied && !other.Precedes(append) && !ReferenceEquals(other, append)
         && history.Holders(append, read) + history.RequiredBeforeChange(other.Level, read) <= history.Copies(read);
 
     /// <summary>
-    /// A reset from before the append may bear the later stamp when its level is so weak that the append's read need not have met it. It
-    /// excuses only values that begin with it.
+    /// Returns whether a SET or delete that preceded the append may still have the later timestamp. That can happen if
+    /// its consistency level was so weak that the append did not read it. This explains only values that start from
+    /// that SET or delete.
     /// </summary>
     private static bool MayOutrank(History history, Operation reset, ObservedRead observed)
     {

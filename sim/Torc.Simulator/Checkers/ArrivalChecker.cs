@@ -3,30 +3,36 @@ using Torc.Base;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 3, of what was counted: a coordinator counts another replica towards a write only when that very write had come to the replica. An
-/// acknowledgement of something else, however true, does not count. Invariant 9, of epochs: and it came while the replica did not go by a later map of the
-/// partition than the coordinator, because then it is refused.
+/// Checks which replicas a coordinator counts toward a write's quorum. The write itself must have reached each of them;
+/// an acknowledgment of any other write does not count (invariant 3). The replica must also not have had a newer epoch
+/// for the partition than the coordinator, because it has to refuse the write in that case (invariant 9).
 /// </summary>
 public sealed class ArrivalChecker
 {
-    /// <summary>The oldest epoch of the partition by which a replica went when the write came to it.</summary>
+    /// <summary>
+    /// For each write and replica, the replica's lowest epoch for the partition at any arrival of the write.
+    /// </summary>
     private readonly Dictionary<(Unsigned128 Version, int Node), ulong> _arrived = [];
 
     private readonly List<Violation> _violations = [];
 
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>A write of this version came to a replica.</summary>
+    /// <summary>Records that a write has reached a replica.</summary>
     /// <param name="node">The replica.</param>
-    /// <param name="version">Which no other write has.</param>
-    /// <param name="epoch">At which the partition last changed, by the replica's map.</param>
+    /// <param name="version">The write's unique version.</param>
+    /// <param name="epoch">
+    /// The epoch at which the partition last changed, according to the replica's cluster map.
+    /// </param>
     public void Arrived(int node, Unsigned128 version, ulong epoch) =>
         _arrived[(version, node)] = Math.Min(epoch, _arrived.GetValueOrDefault((version, node), ulong.MaxValue));
 
-    /// <summary>A write was acknowledged to its client.</summary>
-    /// <param name="write">Who counted.</param>
-    /// <param name="version">Its version.</param>
-    /// <param name="epoch">At which the partition last changed, by the coordinator's map.</param>
+    /// <summary>Checks a write that was acknowledged to its client.</summary>
+    /// <param name="write">The coordinator's report of the replicas that it counted.</param>
+    /// <param name="version">The write's version.</param>
+    /// <param name="epoch">
+    /// The epoch at which the partition last changed, according to the coordinator's cluster map.
+    /// </param>
     public void Decided(WriteDecided write, Unsigned128 version, ulong epoch)
     {
         foreach (int node in write.Counted)
@@ -34,9 +40,9 @@ public sealed class ArrivalChecker
             if (node == write.Coordinator)
                 continue;
             if (_arrived.TryGetValue((version, node), out ulong held) && held > epoch)
-                _violations.Add(new Violation(9, $"{write}, by the map of epoch {epoch}: counted node {node}, which went by that of epoch {held}"));
+                _violations.Add(new Violation(9, $"{write} in epoch {epoch}: counted node {node}, which was in epoch {held}"));
             else if (!_arrived.ContainsKey((version, node)))
-                _violations.Add(new Violation(3, $"{write}: counted node {node}, to which the write had not come"));
+                _violations.Add(new Violation(3, $"{write}: counted node {node}, which had not received the write"));
         }
     }
 }

@@ -3,12 +3,13 @@ using System.Globalization;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// What a hash, a set, a sorted set or a list does when commands on it come one after the other. Its state is what a client reads, as text: words with blanks between
-/// them, <c>name=value</c> where there is more than a name. Sets and hashes are sorted, since their order is nobody's. Null when there is no key.
+/// A sequential model of a hash, set, sorted set or list. The state is the collection's contents as space-separated
+/// text, with <c>name=value</c> for hash fields and scored members, or null if the key does not exist. Sets and hashes
+/// are sorted, because their order is unspecified.
 /// </summary>
 internal static class CollectionModel
 {
-    /// <summary>The answer as text, null for nil, and the next state.</summary>
+    /// <summary>Applies a command, and returns its reply as text (null for nil) and the next state.</summary>
     public static (string? Answer, string? Next) Run(string command, string? state)
     {
         string[] words = command.Split(' ');
@@ -30,15 +31,17 @@ internal static class CollectionModel
         return (answer, Text(command, elements));
     }
 
-    /// <summary>What is read of a collection, in the form of its state.</summary>
-    /// <param name="command">Any about one of its kind.</param>
-    /// <param name="elements">As they came.</param>
+    /// <summary>Converts a collection's elements to the model's state format.</summary>
+    /// <param name="command">Any command for the collection's type. Its first letter identifies the type.</param>
+    /// <param name="elements">The elements, in the order in which they were read.</param>
     public static string? Text(string command, IEnumerable<string> elements)
     {
         IEnumerable<string> inOrder = command[0] switch
         {
             'S' or 'H' => elements.Order(StringComparer.Ordinal),
-            'Z' => elements.OrderBy(static element => long.Parse(element.AsSpan(element.IndexOf('=') + 1), CultureInfo.InvariantCulture)).ThenBy(static element => element, StringComparer.Ordinal),
+            'Z' => elements
+                .OrderBy(static element => long.Parse(element.AsSpan(element.IndexOf('=') + 1), CultureInfo.InvariantCulture))
+                .ThenBy(static element => element, StringComparer.Ordinal),
             _ => elements,
         };
         string text = string.Join(' ', inOrder);

@@ -4,16 +4,19 @@ using System.Text;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// The part of a key's history that shows that no order explains it: from when the key was last absent for certain up to the first answer that fits no order,
-/// without the reads that do not matter. A beginning of a history that has an order has one, too, and so has a history without some reads. Other operations cannot be left out.
+/// A reduced part of a key's history that is not linearizable. It runs from the last time that the key was certainly
+/// absent to the first reply that fits no order, and omits irrelevant reads. This reduction is sound, because a
+/// linearizable history stays linearizable if it is cut short or reads are removed. Writes cannot be omitted.
 /// </summary>
-/// <param name="Operations">In the order of invocation.</param>
-/// <param name="UntilMicros">When that answer came.</param>
+/// <param name="Operations">The operations, in the order of their invocation.</param>
+/// <param name="UntilMicros">The time of the first reply that fits no order.</param>
 internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long UntilMicros)
 {
     public static Counterexample Find(IReadOnlyList<Operation> operations, long untilMicros, int stepsMax)
     {
-        long[] answers = [.. operations.Where(operation => OrderSearch.IsAnswered(operation, untilMicros)).Select(static operation => operation.CompletedMicros).Distinct().Order()];
+        long[] answers = [.. operations
+            .Where(operation => OrderSearch.IsAnswered(operation, untilMicros))
+            .Select(static operation => operation.CompletedMicros).Distinct().Order()];
         int low = 0, high = answers.Length - 1;
         while (low < high)
         {
@@ -24,7 +27,8 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
                 low = middle + 1;
         }
         long until = answers[high];
-        List<Operation> left = SinceAbsent([.. operations.Where(operation => operation.InvokedMicros <= until && operation.Outcome != OperationOutcome.Refused)], until);
+        List<Operation> left = SinceAbsent([.. operations.Where(
+            operation => operation.InvokedMicros <= until && operation.Outcome != OperationOutcome.Refused)], until);
         foreach (Operation read in left.Where(operation => IsRead(operation, until)).ToArray())
         {
             if (IsImpossible([.. left.Where(operation => operation != read)], until))
@@ -43,7 +47,10 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
         return text.ToString();
     }
 
-    /// <summary>What came after the last operation that left the key absent while no other was under way, and none could still take effect.</summary>
+    /// <summary>
+    /// Returns the operations after the last one that left the key absent while no other operation was in progress or
+    /// could still take effect.
+    /// </summary>
     private static List<Operation> SinceAbsent(List<Operation> operations, long until)
     {
         int start = 0;
@@ -52,7 +59,8 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
         {
             Operation operation = operations[index];
             bool isAnswered = OrderSearch.IsAnswered(operation, until);
-            bool leavesNothing = operation.Kind is OperationKind.ReadAndDelete or OperationKind.Delete || (operation.Kind == OperationKind.Read && operation.Value is null);
+            bool leavesNothing = operation.Kind is OperationKind.ReadAndDelete or OperationKind.Delete
+                || (operation.Kind == OperationKind.Read && operation.Value is null);
             bool isAlone = overMicros < operation.InvokedMicros && operation.CompletedMicros < operations[index + 1].InvokedMicros;
             if (isAnswered && leavesNothing && isAlone)
                 start = index + 1;
@@ -70,7 +78,9 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
         bool isAnswered = OrderSearch.IsAnswered(operation, UntilMicros);
         string end = isAnswered ? Seconds(operation.CompletedMicros) + "]" : "...     )";
         string answer = isAnswered ? AnswerOf(operation) : operation.Outcome == OperationOutcome.Unknown ? "unknown" : "not answered by then";
-        return string.Create(CultureInfo.InvariantCulture, $"[{Seconds(operation.InvokedMicros)}, {end} client {operation.Observer}: {CommandOf(operation)} -> {answer}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"[{Seconds(operation.InvokedMicros)}, {end} client {operation.Observer}: {CommandOf(operation)} -> {answer}");
     }
 
     private static string Seconds(long micros) => (micros / 1e6).ToString("F6", CultureInfo.InvariantCulture);

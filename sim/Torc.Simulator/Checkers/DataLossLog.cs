@@ -3,18 +3,21 @@ using Torc.Base;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Which nodes had lost data when: from the wipe, damage or power loss on (outside durability "always") until every
-/// partition of the node is complete again. A write that at least so many nodes may have lost at one time as hold it
-/// is allowed to be gone.
+/// Records when each node was missing data. An interval begins with a disk wipe, corruption, or a power loss (unless
+/// durability is "always"), and ends when all of the node's partitions are in sync again. The checkers excuse a lost
+/// write if at least as many nodes were missing data at the same time as had stored the write.
 /// </summary>
 public sealed class DataLossLog
 {
     private readonly List<(int Node, long FromMicros, long UntilMicros)> _losses = [];
 
-    /// <summary>Also of a node that lacks data already: it loses what came since.</summary>
+    /// <summary>
+    /// Records a data loss. Call it even if the node is already missing data, because the node also loses the writes
+    /// that it has received since.
+    /// </summary>
     public void Lost(int node, long atMicros) => _losses.Add((node, atMicros, long.MaxValue));
 
-    /// <summary>Every partition of the node is complete again.</summary>
+    /// <summary>Records that all of the node's partitions are in sync again.</summary>
     public void Recovered(int node, long atMicros)
     {
         for (int index = 0; index < _losses.Count; index++)
@@ -30,12 +33,15 @@ public sealed class DataLossLog
 
     public bool IsLost(int node) => _losses.Exists(loss => loss.Node == node && loss.UntilMicros == long.MaxValue);
 
-    /// <summary>Whether at some time in [from, until] at least <paramref name="holders"/> nodes were without their data at once.</summary>
+    /// <summary>
+    /// Returns whether at least <paramref name="holders"/> nodes were missing data simultaneously at some time in
+    /// [from, until].
+    /// </summary>
     public bool Excuses(int holders, long fromMicros, long untilMicros)
     {
         foreach ((_, long begin, long end) in _losses)
         {
-            // The greatest number at once is reached at the beginning of one of the intervals, or at the start.
+            // The count peaks either when a loss begins or at the start of the range, so only those times are checked.
             long moment = Math.Max(begin, fromMicros);
             if (moment > untilMicros || moment > end)
                 continue;
@@ -45,7 +51,10 @@ public sealed class DataLossLog
         return false;
     }
 
-    /// <summary>When a loss first came, from a time on, that left at least so many nodes without their data at once; never: <see cref="long.MaxValue"/>.</summary>
+    /// <summary>
+    /// Returns the time of the first loss, at or after <paramref name="fromMicros"/>, that left at least
+    /// <paramref name="holders"/> nodes missing data, or <see cref="long.MaxValue"/> if there was none.
+    /// </summary>
     public long FirstAtOnce(int holders, long fromMicros)
     {
         long first = long.MaxValue;

@@ -1,8 +1,8 @@
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 6 on values: once every deadline that the key can have is past by more than any clock is wrong, no read
-/// returns it. (That nothing vanishes before its deadline is <see cref="StaleReadChecker"/>'s.)
+/// Checks invariant 6: no read returns a key once all of its possible expiry times have passed by more than the maximum
+/// clock error. <see cref="StaleReadChecker"/> checks that no key expires early.
 /// </summary>
 public static class ExpiryChecker
 {
@@ -13,14 +13,15 @@ public static class ExpiryChecker
             foreach (ObservedRead observed in key.Reads)
             {
                 if (MustBeGone(history, key, observed))
-                    yield return new Violation(6, $"{observed.Read} returned {observed.Writers[0]} after its deadline", key.Key);
+                    yield return new Violation(6, $"{observed.Read} returned {observed.Writers[0]} after it expired", key.Key);
             }
         }
     }
 
     /// <summary>
-    /// The change was over before the value was written, and they met: the value is stamped above it, so its deadline is not the key's. They may
-    /// have missed each other at levels that do not overlap, and when hints stood in for replicas; then their clocks alone order them.
+    /// Returns whether the write of the value certainly superseded a TTL change, because the change completed first and
+    /// their replica sets overlapped. With weak consistency levels or hinted writes the sets need not overlap, and then
+    /// only the nodes' clocks decide the order.
     /// </summary>
     private static bool IsBelow(History history, Operation change, Operation origin, Operation read) =>
         change.Precedes(origin) && history.Holders(change, read) + history.Holders(origin, read) > history.Copies(read)

@@ -3,8 +3,9 @@ using Torc.Core.Maps;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 9, of members: who was removed is a member in no later map, by its id or its data directory; and a node that knows that it was removed
-/// neither stamps a write nor acknowledges one.
+/// Checks that removed nodes stay fenced (invariant 9). No later cluster map may list a removed node's ID or the ID of
+/// its data directory (<c>Birth</c>). A node that knows of its removal must not assign a timestamp to a write or
+/// acknowledge a write.
 /// </summary>
 public sealed class FenceChecker
 {
@@ -16,7 +17,7 @@ public sealed class FenceChecker
 
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>A map was decided.</summary>
+    /// <summary>Checks a newly decided cluster map.</summary>
     public void Decided(ClusterMap map)
     {
         foreach (RemovedNode removed in map.Removed)
@@ -26,7 +27,8 @@ public sealed class FenceChecker
         }
         foreach (NodeInfo node in map.Nodes)
         {
-            if (_removedIds.GetValueOrDefault(node.Id, ulong.MaxValue) <= map.Epoch || _removedBirths.GetValueOrDefault(node.Birth, ulong.MaxValue) <= map.Epoch)
+            if (_removedIds.GetValueOrDefault(node.Id, ulong.MaxValue) <= map.Epoch
+                || _removedBirths.GetValueOrDefault(node.Birth, ulong.MaxValue) <= map.Epoch)
                 _violations.Add(new Violation(Invariant, $"the map of epoch {map.Epoch} lists node {node.Id}, which was removed"));
         }
         foreach ((ushort id, ulong epoch) in _removedIds)
@@ -36,10 +38,14 @@ public sealed class FenceChecker
         }
     }
 
-    /// <summary>A run of a node learned that it was removed: it says so, or holds a map that does.</summary>
+    /// <summary>
+    /// Records that a node's process knows of its removal, because it reported so or has a cluster map that says so.
+    /// </summary>
     public void Learned(int node, ulong incarnation) => _knowing.Add((node, incarnation));
 
-    /// <summary>A run of a node stamped or acknowledged a write.</summary>
+    /// <summary>
+    /// Checks that a process which timestamped or acknowledged a write did not know of its own removal.
+    /// </summary>
     public void Acted(long atMicros, int node, ulong incarnation, string what)
     {
         if (_knowing.Contains((node, incarnation)))

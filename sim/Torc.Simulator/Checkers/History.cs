@@ -4,8 +4,9 @@ using Torc.Core.Replication;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// All operations of a run in the order of invocation. Completion is recorded once; an operation without an answer, or with
-/// an unknown outcome, stays open for ever: it may take effect after anything.
+/// All client operations of a run, in the order of their invocation, and the quorum arithmetic that the checkers apply
+/// to them. An operation with no reply or an unknown outcome never completes, because it may take effect at any later
+/// time.
 /// </summary>
 public sealed class History(int replicationFactor, long epochWallMs)
 {
@@ -15,13 +16,18 @@ public sealed class History(int replicationFactor, long epochWallMs)
 
     public int ReplicationFactor => replicationFactor;
 
-    /// <summary>All but flushes.</summary>
+    /// <summary>All operations except FLUSHDB.</summary>
     public IReadOnlyList<Operation> Operations => _operations;
 
-    /// <summary>Each deletes every key of its keyspace, one by one: <see cref="ByKey"/> has them as deletes.</summary>
+    /// <summary>
+    /// The FLUSHDB operations. A flush is not atomic, so <see cref="ByKey"/> treats it as a separate delete of each key
+    /// in its database.
+    /// </summary>
     public IReadOnlyList<Operation> Flushes => _flushes;
 
-    /// <summary>The most that any machine's wall clock was wrong in this run, in milliseconds: the tolerance of expiry.</summary>
+    /// <summary>
+    /// The largest error of any machine's wall clock in this run, which is the tolerance for expiry times.
+    /// </summary>
     public long ClockErrorMsMax { get; set; }
 
     public DataLossLog Losses { get; } = new();
@@ -37,7 +43,7 @@ public sealed class History(int replicationFactor, long epochWallMs)
         return operation;
     }
 
-    /// <summary>The answer to a mutation.</summary>
+    /// <summary>Records an operation's outcome.</summary>
     public static void Complete(Operation operation, OperationOutcome outcome, long atMicros)
     {
         Check.That(operation.Outcome == OperationOutcome.Pending && outcome != OperationOutcome.Pending);
@@ -47,7 +53,7 @@ public sealed class History(int replicationFactor, long epochWallMs)
             operation.CompletedMicros = atMicros;
     }
 
-    /// <summary>The answer to a read: a value, or null for nil.</summary>
+    /// <summary>Records the reply to a read: a value, or null for nil.</summary>
     public static void CompleteRead(Operation operation, string? value, long atMicros)
     {
         Check.That(operation.Kind == OperationKind.Read);
@@ -57,47 +63,58 @@ public sealed class History(int replicationFactor, long epochWallMs)
 
     public Operation? Find(long id) => _byId.GetValueOrDefault(id);
 
-    /// <summary>True wall clock at a true time.</summary>
+    /// <summary>Converts a simulation time to the time that a correct wall clock would show.</summary>
     public long WallMsAt(long micros) => epochWallMs + micros / Instant.MicrosPerMs;
 
     /// <summary>
-    /// Copies that claims about an operation count in. Once the key's partition has moved these are three, whatever their number is: a level
-    /// is then a part of whatever sets there are (<see cref="Part"/>), which moves keep.
+    /// Returns the replication factor to assume when checking an operation. A partition move can change the real
+    /// factor, so after a move the checkers use a nominal three replicas. Each consistency level then stands for one, a
+    /// majority or all of them (<see cref="Part"/>), which holds for any replica set.
     /// </summary>
     public int Copies(Operation last) => last.MayHaveMoved ? CopiesWhenMoved : replicationFactor;
 
     /// <summary>
-    /// Replicas that surely took part. Of a local level that is one: which data centre it was, and how many replicas the key has there, is not
-    /// asked, so that less overlaps than in truth.
+    /// Returns the number of replicas that certainly took part in an operation at this level. A local level counts as
+    /// one, because data centers are not tracked. This safely underestimates the overlap between operations.
     /// </summary>
     public int Required(ConsistencyLevel level) => Levels.IsLocal(level) ? 1 : Levels.Required(level, replicationFactor);
 
-    /// <summary>The same, as far as an operation can tell that comes last.</summary>
+    /// <summary>
+    /// Returns the number of replicas for a level, or the nominal number if the partition may have moved before
+    /// <paramref name="last"/> completed.
+    /// </summary>
     public int Required(ConsistencyLevel level, Operation last) => last.MayHaveMoved ? Part(level) : Required(level);
 
-    /// <summary>The same of the read that a read-modify-write with this write level begins with.</summary>
+    /// <summary>Returns the number of replicas that a read-modify-write at this level certainly reads.</summary>
     public int RequiredBeforeChange(ConsistencyLevel level, Operation last) => Levels.IsLocal(level) ? 1 : Required(ConsistencyLevel.Quorum, last);
 
-    /// <summary>When no hint was left: what hints held is on the replicas from then on.</summary>
+    /// <summary>The time by which all hinted writes had been delivered to their replicas.</summary>
     public long HintsDeliveredMicros { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// Replicas that an acknowledged mutation is on from its acknowledgement: one that hints may have helped is on its coordinator, for certain.
-    /// What was acknowledged by less than a majority may be on none once the partition has moved: the newcomers copy from a majority.
+    /// Returns the number of replicas that certainly store an acknowledged mutation. If hints may have counted toward
+    /// its quorum, only the coordinator is certain. After a partition move, a mutation that only a minority stored may
+    /// be on no replica, because new replicas copy from a majority.
     /// </summary>
     public int Holders(Operation mutation, Operation last) => mutation.MayBeHinted ? Held(1, last) : Held(Required(mutation.Level, last), last);
 
-    /// <summary>Replicas, and the nodes that keep hints for replicas, that hold it by the time of a read.</summary>
+    /// <summary>
+    /// Returns the number of replicas that store a mutation when a read begins, including delivered hints.
+    /// </summary>
     public int HoldersFor(Operation mutation, Operation read) =>
         read.InvokedMicros > HintsDeliveredMicros ? Held(Required(mutation.Level, read), read) : Holders(mutation, read);
 
-    /// <summary>Replicas that hold what a piece of evidence is of, by the time of an operation that comes last.</summary>
+    /// <summary>
+    /// Returns the number of replicas that provably store the evidence's mutation at the time of
+    /// <paramref name="last"/>.
+    /// </summary>
     public int HoldersOf(Evidence evidence, Operation last) =>
         evidence.SeenBy is null ? Holders(evidence.Mutation, last) : Held(Required(evidence.SeenBy.Level, last), last);
 
     /// <summary>
-    /// Replicas that a read meets. What changes a key reads a majority first, whatever its level. Once the key has moved, a node that is cut off may answer a read of one copy from its own,
-    /// which is none any more.
+    /// Returns the number of replicas that an operation certainly reads. A read-modify-write reads at most a majority,
+    /// whatever its level. After a partition move, a read below a majority counts as zero, because a former replica
+    /// that is cut off may answer it from its own stale data.
     /// </summary>
     public int Meets(Operation read)
     {
@@ -107,10 +124,13 @@ public sealed class History(int replicationFactor, long epochWallMs)
         return read.MayHaveMoved && required < MajorityWhenMoved ? 0 : required;
     }
 
-    /// <summary>Whether so many nodes may have lost data at one time that what <paramref name="holders"/> replicas held is gone.</summary>
+    /// <summary>
+    /// Returns whether simultaneous data losses may have destroyed a mutation that <paramref name="holders"/> replicas
+    /// stored.
+    /// </summary>
     public bool LossExcuses(int holders, Operation mutation, Operation last) => LossExcuses(holders, mutation, last, last.CompletedMicros);
 
-    /// <summary>The same, when only losses up to a time matter.</summary>
+    /// <summary>Like the other overload, but considers only losses up to <paramref name="untilMicros"/>.</summary>
     public bool LossExcuses(int holders, Operation mutation, Operation last, long untilMicros)
     {
         int lost = !last.MayHaveMoved || holders < MajorityWhenMoved ? holders
@@ -123,7 +143,10 @@ public sealed class History(int replicationFactor, long epochWallMs)
 
     private static int Held(int replicas, Operation last) => last.MayHaveMoved && replicas < MajorityWhenMoved ? 0 : replicas;
 
-    /// <summary>All copies, a majority, or one of them: a level that is a majority only of some numbers of copies counts as one.</summary>
+    /// <summary>
+    /// Maps a level to all, a majority or one of the three nominal replicas. A level that is a majority only for some
+    /// replication factors counts as one.
+    /// </summary>
     private static int Part(ConsistencyLevel level) => level switch
     {
         ConsistencyLevel.All => CopiesWhenMoved,
@@ -131,7 +154,7 @@ public sealed class History(int replicationFactor, long epochWallMs)
         _ => 1,
     };
 
-    /// <summary>The history key by key, in the order of keys.</summary>
+    /// <summary>Returns the history of each key, sorted by key.</summary>
     public IEnumerable<KeyHistory> ByKey() =>
         _operations.GroupBy(operation => operation.Key, StringComparer.Ordinal)
             .OrderBy(group => group.Key, StringComparer.Ordinal)
@@ -140,7 +163,10 @@ public sealed class History(int replicationFactor, long epochWallMs)
     /// <summary>The operations on one key, flushes included.</summary>
     public IEnumerable<Operation> On(string key) => WithFlushes([.. _operations.Where(operation => operation.Key == key)]);
 
-    /// <summary>Flushes that were over before a key was first used, or began after its last use, say nothing of it.</summary>
+    /// <summary>
+    /// Adds flushes, as deletes, to a key's operations. Skips flushes that ended before the key's first use or began
+    /// after its last, because they cannot affect any reply.
+    /// </summary>
     private IEnumerable<Operation> WithFlushes(IReadOnlyList<Operation> operations)
     {
         if (operations.Count == 0 || Operation.KeyspaceOf(operations[0].Key) != Operation.FlushedKeyspace)

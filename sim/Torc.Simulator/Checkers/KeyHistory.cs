@@ -2,28 +2,34 @@ using Torc.Core.Replication;
 
 namespace Torc.Simulator.Checkers;
 
-/// <summary>A completed read that found a value, and the operations whose tokens it is made of, in their order.</summary>
+/// <summary>
+/// A completed read that returned a value, and the writes that the value consists of, in order. Each write stores a
+/// unique token that identifies it.
+/// </summary>
 public sealed record ObservedRead(Operation Read, IReadOnlyList<Operation> Writers)
 {
-    /// <summary>The operation that made the value what it is.</summary>
+    /// <summary>The last write that contributed to the value.</summary>
     public Operation LastWriter => Writers[^1];
 }
 
 /// <summary>
-/// Proof that from a time on a mutation, or one that outranks it, is on at least <see cref="History.HoldersOf"/> replicas: it was
-/// acknowledged, or a read that met a majority returned it (such a read repairs before it answers).
+/// Proof that, from a given time on, at least <see cref="History.HoldersOf"/> replicas store a mutation or a newer one.
+/// Either the mutation was acknowledged, or a quorum read returned it, which implies read repair before the reply.
 /// </summary>
 public sealed record Evidence(Operation Mutation, long SinceMicros, Operation? SeenBy)
 {
-    /// <summary>Reads of one pipeline may overlap, so that the later of two need not see what the earlier one saw.</summary>
+    /// <summary>
+    /// Returns whether the evidence existed before the read began. Pipeline order counts only for writes, because
+    /// pipelined reads may run concurrently, so a later read need not see what an earlier read saw.
+    /// </summary>
     public bool IsBefore(Operation read) => SinceMicros < read.InvokedMicros || (SeenBy is null && Mutation.Precedes(read));
 
     public override string ToString() => SeenBy is null ? $"{Mutation} was acknowledged" : $"{Mutation} was returned by {SeenBy}";
 }
 
 /// <summary>
-/// The operations on one key and what follows from them. The order of two mutations is claimed only when one precedes
-/// the other and their replicas must have met; anything else may have gone either way.
+/// The operations on one key, and what they prove about its replicas. Two mutations count as ordered only if one
+/// precedes the other and their replica sets must have overlapped. Otherwise either may have won.
 /// </summary>
 public sealed class KeyHistory
 {
@@ -34,7 +40,10 @@ public sealed class KeyHistory
     private readonly List<Evidence> _evidence = [];
     private readonly List<Violation> _phantoms = [];
 
-    /// <summary>Per piece of evidence, in order of time: the latest invocation among it and all before; where a search may end.</summary>
+    /// <summary>
+    /// For each entry of the sorted evidence, the latest invocation time among that entry and all earlier entries. It
+    /// lets a backward search stop early.
+    /// </summary>
     private readonly List<long> _invokedMax = [];
 
     public KeyHistory(History history, string key, IEnumerable<Operation> operations)
@@ -57,20 +66,24 @@ public sealed class KeyHistory
 
     public IReadOnlyList<Operation> Mutations => _mutations;
 
-    /// <summary>Reads whose value is made of tokens that could be there.</summary>
+    /// <summary>The reads that returned a value which the clients' writes could have produced.</summary>
     public IReadOnlyList<ObservedRead> Reads => _reads;
 
-    /// <summary>Operations whose answer says that the key was absent: nil reads, SET NX that set, DEL and EXPIRE that found nothing.</summary>
+    /// <summary>
+    /// The operations that found the key absent: a read that returned nil, a successful SET NX, or a DEL or EXPIRE that
+    /// returned 0.
+    /// </summary>
     public IReadOnlyList<Operation> Absences => _absences;
 
     public IReadOnlyList<Evidence> Evidence => _evidence;
 
-    /// <summary>Reads that returned what nobody could have written.</summary>
+    /// <summary>Violations for reads that returned a value which no client could have written.</summary>
     public IReadOnlyList<Violation> Phantoms => _phantoms;
 
     /// <summary>
-    /// Evidence, usable by this read, of a mutation that outranks <paramref name="candidate"/> (null: the absence before the
-    /// first write) among those that <paramref name="counts"/> lets through; null when there is none.
+    /// Finds evidence of a mutation that the read must have seen, and that supersedes <paramref name="candidate"/>. A
+    /// null candidate stands for the key's initial absence. Only mutations that match <paramref name="counts"/> are
+    /// considered. Returns null if there is no such evidence.
     /// </summary>
     public Evidence? FindSuperseding(Operation? candidate, Operation read, Func<Operation, bool> counts)
     {
@@ -98,7 +111,7 @@ public sealed class KeyHistory
         OperationKind.Read => operation.Outcome == OperationOutcome.Done && operation.Value is null,
         OperationKind.WriteIfAbsent => operation.Outcome == OperationOutcome.Done,
         OperationKind.Delete => operation.Outcome == OperationOutcome.NotApplied,
-        // PERSIST also finds nothing to do on a key that has no deadline.
+        // Exclude PERSIST, which also returns 0 for an existing key without a TTL.
         OperationKind.Expire => operation.Outcome == OperationOutcome.NotApplied && operation.DeadlineMs != 0,
         _ => false,
     };
@@ -108,7 +121,7 @@ public sealed class KeyHistory
         if (!candidate.Precedes(evidence.Mutation))
             return false;
         int holders = _history.Holders(candidate, read);
-        // A read that began before the candidate was acknowledged need not have met it.
+        // A read that began before the candidate was acknowledged may not have seen the candidate.
         bool sawBoth = evidence.SeenBy is null || candidate.CompletedMicros < evidence.SeenBy.InvokedMicros;
         int met = sawBoth ? _history.HoldersOf(evidence, read) : _history.Holders(evidence.Mutation, read);
         return holders + met > _history.Copies(read) && !_history.LossExcuses(holders, candidate, read);
@@ -122,7 +135,7 @@ public sealed class KeyHistory
         var writers = new List<Operation>();
         var tokens = new List<(long OperationId, string Token)>();
         if (!Tokens.TryParse(read.Value, tokens))
-            phantom = "is no value that any client writes";
+            phantom = "is not a value that any client writes";
         foreach ((long id, string token) in tokens)
         {
             Operation? writer = _history.Find(id);
@@ -136,7 +149,9 @@ public sealed class KeyHistory
             _phantoms.Add(new Violation(1, $"the value that {read} returned {phantom}", Key));
     }
 
-    /// <summary>Why this token cannot be there; null when it can.</summary>
+    /// <summary>
+    /// Returns the reason why the read cannot have returned this token, or null if the token is valid.
+    /// </summary>
     private string? Refute(Operation read, Operation? writer, string token, List<Operation> before)
     {
         if (writer is null || writer.Key != Key || !writer.WritesValue || writer.Value != token)
@@ -146,13 +161,14 @@ public sealed class KeyHistory
         if (!writer.MayHaveApplied && !MayShowAttempt(read, writer))
             return $"was refused: {writer}";
         if (before.Count > 0 && writer.Kind != OperationKind.Append)
-            return $"has a write that is no append after other tokens: {writer}";
+            return $"has a write other than an append after other tokens: {writer}";
         return before.Contains(writer) ? $"has a token twice: {writer}" : null;
     }
 
     /// <summary>
-    /// A coordinator writes its own copy before the others can refuse. A SET NX that then runs again may find the key there and change nothing. Until it is answered, a read
-    /// of less than a majority may show the first attempt.
+    /// Returns whether the read may have seen the first attempt of a SET NX that finally failed. A coordinator writes
+    /// its own replica before the others can reject the write, and the retry may then find that the key exists. Until
+    /// the SET NX completes, a read of fewer than a majority of the replicas may return the first attempt.
     /// </summary>
     private bool MayShowAttempt(Operation read, Operation writer) =>
         writer is { Kind: OperationKind.WriteIfAbsent, Outcome: OperationOutcome.NotApplied } && !writer.Precedes(read) && !MeetsMajority(read);

@@ -4,14 +4,15 @@ using System.Text;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// What one key does when operations on it come one after the other. Its state is its value; null when it is absent. There are no deadlines.
+/// A sequential model of one key, for the linearizability checker. The state is the key's value, or null if the key
+/// does not exist. TTLs are not modeled.
 /// </summary>
 internal static class KeyModel
 {
-    /// <summary>The value that an operation leaves, whatever it answered.</summary>
+    /// <summary>Returns the value after an operation, ignoring the operation's recorded reply.</summary>
     public static string? Apply(Operation operation, string? value) => Run(operation, value).Next;
 
-    /// <summary>The same; false when it would have answered something else than it did.</summary>
+    /// <summary>Applies an operation. Returns false if the model's reply differs from the recorded reply.</summary>
     public static bool TryApply(Operation operation, string? value, out string? next)
     {
         (OperationOutcome outcome, string? answer, next) = Run(operation, value);
@@ -44,7 +45,9 @@ internal static class KeyModel
                 string greater = (number + 1).ToString(CultureInfo.InvariantCulture);
                 return (OperationOutcome.Done, greater, greater);
             case OperationKind.ChangeElement:
-                (string? answer, string? next) = StreamModel.Knows(operation.Value!) ? StreamModel.Run(operation.Value!, value, operation.Answer) : CollectionModel.Run(operation.Value!, value);
+                (string? answer, string? next) = StreamModel.Knows(operation.Value!)
+                    ? StreamModel.Run(operation.Value!, value, operation.Answer)
+                    : CollectionModel.Run(operation.Value!, value);
                 return (OperationOutcome.Done, answer, next);
             case OperationKind.Unit:
                 (string told, string? left) = Torc.Simulator.Transactions.TransactionModel.Run(operation, value);

@@ -4,8 +4,8 @@ using Torc.Core.Maps;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 9, of the map: one is decided for each epoch, and every node that ever holds a map of that epoch holds the same bytes; what a node
-/// holds durably never goes back.
+/// Checks invariant 9 for cluster maps: all nodes that have a map of the same epoch have identical bytes, and no node
+/// persists an older map after a newer one.
 /// </summary>
 public sealed class MapChecker
 {
@@ -16,9 +16,9 @@ public sealed class MapChecker
 
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>A node made a map durable.</summary>
+    /// <summary>Checks a map that a node has persisted.</summary>
     /// <param name="node">The machine.</param>
-    /// <param name="birth">Of its data directory.</param>
+    /// <param name="birth">The ID of the node's data directory, which changes when the disk is wiped.</param>
     /// <param name="map">The map.</param>
     public void Held(int node, ulong birth, ClusterMap map)
     {

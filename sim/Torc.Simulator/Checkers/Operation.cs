@@ -6,70 +6,88 @@ public enum OperationKind
 {
     Read,
 
-    /// <summary>Replaces the value, with or without a deadline.</summary>
+    /// <summary>Replaces the value, with or without a TTL (SET).</summary>
     Write,
 
     /// <summary>A write that takes place only when the key is absent (SET NX).</summary>
     WriteIfAbsent,
 
-    /// <summary>Adds its token to the end of the value and keeps the deadline.</summary>
+    /// <summary>Appends a unique token to the value, and keeps the TTL.</summary>
     Append,
 
     Delete,
 
-    /// <summary>Sets the deadline, or takes it away (deadline 0).</summary>
+    /// <summary>Sets the expiry time (PEXPIREAT), or removes it if the time is 0 (PERSIST).</summary>
     Expire,
 
-    /// <summary>Adds one to the number that the key holds, 0 when it is absent (INCR). Only <see cref="OrderChecker"/> knows it.</summary>
+    /// <summary>INCR. Only <see cref="OrderChecker"/> supports it.</summary>
     Increment,
 
-    /// <summary>Deletes the key and returns what it held (GETDEL). Only <see cref="OrderChecker"/> knows it.</summary>
+    /// <summary>GETDEL. Only <see cref="OrderChecker"/> supports it.</summary>
     ReadAndDelete,
 
-    /// <summary>A command about elements of a collection, which is its value: "SADD a" (<see cref="CollectionModel"/>). Only <see cref="OrderChecker"/> knows it.</summary>
+    /// <summary>
+    /// A write to a collection. The operation's value is the command, such as "SADD a" (see
+    /// <see cref="CollectionModel"/>). Only <see cref="OrderChecker"/> supports it.
+    /// </summary>
     ChangeElement,
 
-    /// <summary>Several commands at once on a group of keys, whose name is in the place of the key (<see cref="Torc.Simulator.Transactions.TransactionModel"/>).</summary>
+    /// <summary>
+    /// A transaction on a group of keys. The operation's key is the name of the group (see
+    /// <see cref="Torc.Simulator.Transactions.TransactionModel"/>).
+    /// </summary>
     Unit,
 }
 
 public enum OperationOutcome
 {
-    /// <summary>No answer yet. Counts like <see cref="Unknown"/>.</summary>
+    /// <summary>No reply has arrived yet. Checkers treat this like <see cref="Unknown"/>.</summary>
     Pending,
 
     Done,
 
-    /// <summary>Answered: its condition did not hold, so it changed nothing (SET NX on a present key, DEL or EXPIRE of an absent one).</summary>
+    /// <summary>
+    /// The command completed without an effect, as SET NX does on an existing key, or DEL on a missing key.
+    /// </summary>
     NotApplied,
 
-    /// <summary>An error that promises that nothing was changed.</summary>
+    /// <summary>The command failed with an error that guarantees that it had no effect.</summary>
     Refused,
 
-    /// <summary>TIMEOUT, or the connection was lost: may take effect at any time from its invocation on, or never.</summary>
+    /// <summary>
+    /// The command timed out or lost its connection. It may take effect at any time after its invocation, or never.
+    /// </summary>
     Unknown,
 }
 
-/// <summary>One request of one client and what became of it. Times are true (virtual) microseconds.</summary>
+/// <summary>
+/// A client request and its outcome. Times are microseconds of simulation time, unaffected by clock faults.
+/// </summary>
 public sealed class Operation
 {
     public required long Id { get; init; }
 
-    /// <summary>The connection that asked.</summary>
+    /// <summary>The number of the client that sent the request.</summary>
     public int Observer { get; init; }
 
     public required string Key { get; init; }
 
-    /// <summary>It is what a FLUSHDB does to this key; <see cref="EveryKey"/> when that is all there is of it yet.</summary>
+    /// <summary>
+    /// Whether this is a FLUSHDB. Its key is <see cref="EveryKey"/>, or a real key in the per-key deletes that
+    /// <see cref="OnKey"/> derives from it.
+    /// </summary>
     public bool IsFlush { get; init; }
 
-    /// <summary>In the place of a key: all of <see cref="FlushedKeyspace"/>.</summary>
+    /// <summary>A placeholder key that stands for all keys in <see cref="FlushedKeyspace"/>.</summary>
     public const string EveryKey = "*";
 
-    /// <summary>The keyspace that clients flush now and then. They leave the other one alone.</summary>
+    /// <summary>The database that clients occasionally flush. Database 0 is never flushed.</summary>
     public const int FlushedKeyspace = 1;
 
-    /// <summary>Names tell keyspaces apart, so that a history has one set of keys.</summary>
+    /// <summary>
+    /// Returns a key's database. Keys in the flushed database start with an uppercase letter, so that key names are
+    /// unique across the history.
+    /// </summary>
     public static int KeyspaceOf(string key) => char.IsAsciiLetterUpper(key[0]) ? FlushedKeyspace : 0;
 
     public required OperationKind Kind { get; init; }
@@ -78,40 +96,54 @@ public sealed class Operation
 
     public required long InvokedMicros { get; init; }
 
-    /// <summary>When the answer arrived; never for outcomes that stay open, so that they precede nothing.</summary>
+    /// <summary>
+    /// The time of the reply. It is <see cref="long.MaxValue"/> if the outcome is pending or unknown, so that the
+    /// operation precedes no other.
+    /// </summary>
     public long CompletedMicros { get; internal set; } = long.MaxValue;
 
     public OperationOutcome Outcome { get; internal set; } = OperationOutcome.Pending;
 
-    /// <summary>What it writes: a token made by <see cref="Tokens"/>. Of a completed read: what it returned, null for nil.</summary>
+    /// <summary>
+    /// For a write, the token that it stores (see <see cref="Tokens"/>). For a completed read, the result, or null for
+    /// nil.
+    /// </summary>
     public string? Value { get; set; }
 
-    /// <summary>What a change answered beside its outcome: the number that INCR made, the length that APPEND made, the value that GETDEL took (null for nil).</summary>
+    /// <summary>
+    /// The result of a read-modify-write, such as the new number for INCR, the new length for APPEND, or the old value
+    /// for GETDEL (null for nil).
+    /// </summary>
     public string? Answer { get; set; }
 
-    /// <summary>Wall clock milliseconds at which the key is to vanish; 0 for never.</summary>
+    /// <summary>The key's expiry time in Unix milliseconds, or 0 for none.</summary>
     public long DeadlineMs { get; init; }
 
-    /// <summary>It was acknowledged, perhaps, by its coordinator and hints alone.</summary>
+    /// <summary>
+    /// Whether hints may have counted toward the write's quorum, so that the coordinator may be the only replica that
+    /// has it.
+    /// </summary>
     public bool MayBeHinted { get; set; }
 
-    /// <summary>From when on the key's partition may have had other copies than at first.</summary>
+    /// <summary>The earliest time at which the key's partition may have begun to move to other replicas.</summary>
     public long MovedMicros { get; set; } = long.MaxValue;
 
-    /// <summary>The fewest copies that the key's partition had in the run, when it moved.</summary>
+    /// <summary>
+    /// The lowest replication factor that the key's partition had during the run. Only used if the partition moved.
+    /// </summary>
     public int CopiesLeast { get; set; }
 
-    /// <summary>The partition had begun to move before it was over.</summary>
+    /// <summary>Whether the partition may have begun to move before the operation completed.</summary>
     public bool MayHaveMoved => MovedMicros != long.MaxValue && CompletedMicros >= MovedMicros;
 
     public bool IsMutation => Kind != OperationKind.Read;
 
     public bool WritesValue => Kind is OperationKind.Write or OperationKind.WriteIfAbsent or OperationKind.Append;
 
-    /// <summary>May have changed something, now or later.</summary>
+    /// <summary>Whether the operation may have changed the key, or may still do so.</summary>
     public bool MayHaveApplied => IsMutation && Outcome is OperationOutcome.Done or OperationOutcome.Unknown or OperationOutcome.Pending;
 
-    /// <summary>A flush as what it does to one key.</summary>
+    /// <summary>Returns this flush as a delete of the other operation's key.</summary>
     internal Operation OnKey(Operation other) => new()
     {
         Id = Id,
@@ -127,10 +159,16 @@ public sealed class Operation
         CopiesLeast = other.CopiesLeast,
     };
 
-    /// <summary>Was over before the other began, or was sent before it on one connection and answered: a pipeline's commands on a key take effect in their order.</summary>
+    /// <summary>
+    /// Returns whether this operation must take effect before the other: either it completed before the other began, or
+    /// it was sent earlier on the same connection and got a reply. Pipelined commands on a key run in order.
+    /// </summary>
     public bool Precedes(Operation other) => CompletedMicros < other.InvokedMicros || (CompletedMicros != long.MaxValue && IsBeforeInPipeline(other));
 
-    /// <summary>Was sent before the other by the same client, which sends on when all is answered, or else on another connection.</summary>
+    /// <summary>
+    /// Returns whether the same client sent this operation before the other. A client sends its next pipeline only
+    /// after all replies have arrived, or on a new connection.
+    /// </summary>
     public bool IsBeforeInPipeline(Operation other) => Observer == other.Observer && Id < other.Id;
 
     public override string ToString()

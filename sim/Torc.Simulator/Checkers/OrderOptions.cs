@@ -1,14 +1,21 @@
 namespace Torc.Simulator.Checkers;
 
-/// <summary>What a history is held to by <see cref="OrderChecker"/>.</summary>
+/// <summary>The options of <see cref="OrderChecker"/>, the linearizability checker.</summary>
 public sealed record OrderOptions
 {
-    /// <summary>Steps of the search for one key. A key that takes more is reported as too hard.</summary>
+    /// <summary>
+    /// The maximum number of search steps per key. A key that needs more is reported as too hard to check.
+    /// </summary>
     public int StepsMax { get; init; } = 5_000_000;
 
-    /// <summary>Whether SET and DEL are part of the order, too. If not, keys that saw one of them are left out.</summary>
+    /// <summary>
+    /// Whether SET and DEL must be linearizable too. If false, keys that received either command are skipped.
+    /// </summary>
     public bool WithPlainWrites { get; init; }
 
-    /// <summary>Until when the answers about a key count, given its operations: until acknowledged data may have been lost.</summary>
+    /// <summary>
+    /// Given a key's operations, returns the time up to which its replies are checked. After that time, an injected
+    /// fault may have destroyed acknowledged writes.
+    /// </summary>
     public Func<IReadOnlyList<Operation>, long> HoldsUntilMicros { get; init; } = static _ => long.MaxValue;
 }

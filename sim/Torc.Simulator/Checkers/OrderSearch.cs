@@ -2,24 +2,26 @@ namespace Torc.Simulator.Checkers;
 
 internal enum OrderVerdict
 {
-    /// <summary>Some order explains all answers.</summary>
+    /// <summary>Some order of the operations explains all replies.</summary>
     Ordered,
 
-    /// <summary>None does.</summary>
+    /// <summary>No order of the operations explains all replies.</summary>
     Impossible,
 
-    /// <summary>Not found out within the steps allowed.</summary>
+    /// <summary>The search reached its step limit without a result.</summary>
     TooHard,
 }
 
 /// <summary>
-/// Looks for one order of the operations on a key that explains every answer and puts no operation before one that was over when it began: the search of Wing
-/// and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memory of what was tried, a pair of the operations taken and the value
-/// they leave ("Testing for linearizability", 2017).
+/// Searches for a linearization of the operations on a key: an order that explains every reply and respects real time.
+/// This is the algorithm of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993), with Lowe's cache of
+/// visited states, each of which is a set of linearized operations and the resulting value ("Testing for
+/// linearizability", 2017).
 /// </summary>
 /// <remarks>
-/// Calls and answers are a linked list in the order of time. A call before the first answer in it may come next; whoever reaches that answer has tried all of them. What
-/// has no answer has its call only: it may come at any later time, or never.
+/// Call and reply events form a linked list in time order. Any call before the first reply in the list may be
+/// linearized next, so the search backtracks when it reaches that reply. An operation without a reply has only a call
+/// event, because it may take effect at any later time, or never.
 /// </remarks>
 internal sealed class OrderSearch
 {
@@ -27,13 +29,22 @@ internal sealed class OrderSearch
     private readonly Operation[] _operations;
     private readonly bool[] _isAnswered;
 
-    /// <summary>By operation: the last answered one that its client sent before it; has to come first although they may overlap.</summary>
+    /// <summary>
+    /// For each operation, the latest answered operations that its client sent earlier. They must be linearized first,
+    /// even if they overlap it in time.
+    /// </summary>
     private readonly int[][] _pipelined;
 
-    /// <summary>By operation without an answer: one that does just the same and can come whenever this one can, so that it is the first of the two.</summary>
+    /// <summary>
+    /// For each unanswered operation, an earlier, identical operation that can always take its place. The earlier twin
+    /// must be linearized first, which avoids searching equivalent orders.
+    /// </summary>
     private readonly int[] _twin;
 
-    /// <summary>An operation's call has its index, its answer the same behind all calls; the list begins and ends with <see cref="Head"/>.</summary>
+    /// <summary>
+    /// The links of the circular event list. With n operations, entry i is the call of operation i, entry n + i is its
+    /// reply, and <see cref="Head"/> is the sentinel.
+    /// </summary>
     private readonly int[] _next;
     private readonly int[] _previous;
     private readonly ulong[] _taken;
@@ -56,10 +67,12 @@ internal sealed class OrderSearch
 
     private int Head => 2 * _operations.Length;
 
-    /// <summary>What is known of the history up to a time: later answers are not, and what began later is nothing yet.</summary>
-    /// <param name="operations">On one key that is absent at first.</param>
-    /// <param name="untilMicros">That time.</param>
-    /// <param name="stepsMax">How many events of the list may be looked at.</param>
+    /// <summary>
+    /// Checks the history up to a cutoff time. Later replies count as missing, and later calls are ignored.
+    /// </summary>
+    /// <param name="operations">The operations on one key, which is initially absent.</param>
+    /// <param name="untilMicros">The cutoff time.</param>
+    /// <param name="stepsMax">The maximum number of events that the search may visit.</param>
     public static OrderVerdict Run(IEnumerable<Operation> operations, long untilMicros, int stepsMax) => new OrderSearch(operations, untilMicros).Run(stepsMax);
 
     public static bool IsAnswered(Operation operation, long untilMicros) =>
@@ -79,7 +92,7 @@ internal sealed class OrderSearch
                 return OrderVerdict.TooHard;
             if (at >= _operations.Length)
             {
-                // An answer, or the head: nothing more can come here.
+                // The search has reached a reply or the sentinel, so no candidate is left. Backtrack.
                 if (!order.TryPop(out (int Operation, string? Before) last))
                     return OrderVerdict.Impossible;
                 PutBack(last.Operation);
@@ -90,7 +103,7 @@ internal sealed class OrderSearch
             {
                 order.Push((at, value));
                 Take(at);
-                // What was tried before with the same operations taken and the same value led nowhere.
+                // If this state was visited before, it is a dead end.
                 bool isNew = _tried.Add(new Tried([.. _taken], after));
                 value = after;
                 at = isNew ? _next[Head] : Head;
@@ -110,7 +123,7 @@ internal sealed class OrderSearch
             return false;
         if (_isAnswered[index])
             return KeyModel.TryApply(_operations[index], value, out after);
-        // Without an answer it need not come at all, so it comes only where it changes something.
+        // An unanswered operation is optional, so it is only tried where it changes the value.
         after = KeyModel.Apply(_operations[index], value);
         return after != value;
     }
@@ -161,7 +174,7 @@ internal sealed class OrderSearch
                 events.Add((_operations[index].CompletedMicros, true, _operations.Length + index));
         }
         int last = Head;
-        // What begins in the moment of an answer overlaps it.
+        // At equal times, calls sort before replies, so the operations count as concurrent.
         foreach ((_, _, int entry) in events.Order())
         {
             (_next[last], _previous[entry]) = (entry, last);
@@ -170,7 +183,10 @@ internal sealed class OrderSearch
         (_next[last], _previous[Head]) = (Head, last);
     }
 
-    /// <summary>For each operation the answered ones that it was sent behind. Reads behind one another may overlap; a change is behind them all.</summary>
+    /// <summary>
+    /// Finds the answered operations that precede each operation in its client's pipeline. Consecutive reads may run in
+    /// any order, but a write follows all of them.
+    /// </summary>
     private int[][] FindPipelined()
     {
         var found = new int[_operations.Length][];
@@ -212,7 +228,9 @@ internal sealed class OrderSearch
 
     private static bool IsSame(Operation one, Operation other) => one.Kind == other.Kind && one.Value == other.Value;
 
-    /// <summary>Whatever has to come before the earlier one has to come before the later one, too.</summary>
+    /// <summary>
+    /// Returns whether every operation that must precede the earlier operation must also precede the later one.
+    /// </summary>
     private bool MayComeWhenever(int earlier, int later)
     {
         foreach (int first in _pipelined[earlier])
@@ -223,7 +241,7 @@ internal sealed class OrderSearch
         return true;
     }
 
-    /// <summary>Which operations were taken, a bit each, and the value that they left.</summary>
+    /// <summary>A search state: a bitmap of the linearized operations, and the resulting value.</summary>
     private readonly record struct Tried(ulong[] Taken, string? Value)
     {
         public bool Equals(Tried other) => Value == other.Value && Taken.AsSpan().SequenceEqual(other.Taken);

@@ -3,20 +3,28 @@ using Torc.Core.Placement;
 
 namespace Torc.Simulator.Checkers;
 
-/// <summary>The sets that have to meet a level for a partition by one map, and where their nodes are. Nodes are the ids of the map.</summary>
-/// <param name="Present">The replicas.</param>
-/// <param name="Pending">The set that the partition is moving to; empty without a move.</param>
-/// <param name="Members">By whose index nodes say whom they counted.</param>
-/// <param name="DataCentreOf">A number for a node's data centre.</param>
+/// <summary>
+/// The replica sets of a partition in one cluster map, as node IDs. A write must meet its consistency level in each
+/// set.
+/// </summary>
+/// <param name="Present">The current replicas.</param>
+/// <param name="Pending">The replicas that the partition is moving to. Empty if it is not moving.</param>
+/// <param name="Members">
+/// The nodes of both sets. Coordinators report the replicas that they counted as indexes into this list.
+/// </param>
+/// <param name="DataCentreOf">Maps a node to the number of its data center.</param>
 public sealed record DecidedBatches(IReadOnlyList<int> Present, IReadOnlyList<int> Pending, IReadOnlyList<int> Members, Func<int, int> DataCentreOf)
 {
-    /// <summary>Counts towards the pending set alone, whether its copy is complete or not: what it may not know, the present set tells.</summary>
+    /// <summary>
+    /// Returns whether the node is only in the pending set. It counts toward that set even while it is catching up,
+    /// because the current replicas have any data that it lacks.
+    /// </summary>
     public bool IsNewcomer(int node) => Pending.Contains(node) && !Present.Contains(node);
 }
 
 /// <summary>
-/// Every map that was decided in a run, in the order in which the first node made each durable, and what follows for the history of a partition:
-/// from when on its copies were others than at first, and how few there were at the least.
+/// Records every cluster map of a run when the first node persists it. For each partition, it also tracks when the
+/// replica set first changed, and the lowest number of replicas.
 /// </summary>
 public sealed class PlacementLog
 {
@@ -25,18 +33,18 @@ public sealed class PlacementLog
     private long[] _movedMicros = [];
     private int[] _copiesLeast = [];
 
-    /// <summary>Null until the cluster is formed.</summary>
+    /// <summary>The map with the highest epoch, or null until the cluster has formed.</summary>
     public ClusterMap? Newest { get; private set; }
 
-    /// <summary>Hints counted at some time.</summary>
+    /// <summary>Whether any map enabled sloppy quorums, in which hints count as replicas.</summary>
     public bool WasSloppy { get; private set; }
 
-    /// <summary>Changes that came to their end or were cancelled.</summary>
+    /// <summary>The number of topology changes that have finished or were canceled.</summary>
     public int ChangesEnded { get; private set; }
 
     public int MapCount => _maps.Count;
 
-    /// <summary>A node made a map durable; true when it is the newest so far.</summary>
+    /// <summary>Records a map that a node has persisted. Returns true if it is newer than all maps so far.</summary>
     public bool TryAdd(ClusterMap map, long atMicros)
     {
         if (!_maps.TryAdd(map.Epoch, map))
@@ -52,7 +60,9 @@ public sealed class PlacementLog
         {
             if (map.EpochOf(partition) != Planner.FirstEpoch)
                 _movedMicros[partition] = Math.Min(_movedMicros[partition], atMicros);
-            int copies = map.IsPending(partition) ? Math.Min(map.ReplicasOf(partition).Length, map.PendingOf(partition).Length) : map.ReplicasOf(partition).Length;
+            int copies = map.IsPending(partition)
+                ? Math.Min(map.ReplicasOf(partition).Length, map.PendingOf(partition).Length)
+                : map.ReplicasOf(partition).Length;
             _copiesLeast[partition] = Math.Min(_copiesLeast[partition], copies);
         }
         WasSloppy |= map.IsSloppy(0);
@@ -63,13 +73,16 @@ public sealed class PlacementLog
         return true;
     }
 
-    /// <summary>The map of an epoch, which some node has made durable.</summary>
+    /// <summary>Returns the map of an epoch. Some node must have persisted that map.</summary>
     public ClusterMap MapOf(ulong epoch) => _maps[epoch];
 
-    /// <summary>From when on some node may go by other sets than the partition's first; never: <see cref="long.MaxValue"/>.</summary>
+    /// <summary>
+    /// Returns the time at which the partition's replica set first changed, or <see cref="long.MaxValue"/> if it never
+    /// did.
+    /// </summary>
     public long MovedMicros(int partition) => _movedMicros.Length == 0 ? long.MaxValue : _movedMicros[partition];
 
-    /// <summary>The fewest copies that the partition had by any map.</summary>
+    /// <summary>Returns the lowest number of replicas that the partition had in any map.</summary>
     public int CopiesLeast(int partition) => _copiesLeast[partition];
 
     public DecidedBatches SetsOf(ulong epoch, int partition)

@@ -1,9 +1,9 @@
 namespace Torc.Simulator.Checkers;
 
-/// <summary>The size of a queue or buffer of a node and the limit that the node names for it.</summary>
+/// <summary>The size of one of a node's queues or buffers at some time, and its limit.</summary>
 public readonly record struct QueueSample(long AtMicros, int Node, string Name, long Size, long SizeMax);
 
-/// <summary>Invariant 11: every queue stays within its named limit.</summary>
+/// <summary>Checks invariant 11: every queue stays within its limit.</summary>
 public sealed class QueueChecker
 {
     private readonly SortedDictionary<(int Node, string Name), Violation> _violations = [];

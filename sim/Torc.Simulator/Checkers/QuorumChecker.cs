@@ -2,21 +2,23 @@ using Torc.Core.Replication;
 
 namespace Torc.Simulator.Checkers;
 
-/// <summary>A node's report that a write was acknowledged to its client, by the sets of the map that it went by.</summary>
-/// <param name="StartedMicros">From when on answers could be counted.</param>
-/// <param name="DecidedMicros">When it was acknowledged.</param>
-/// <param name="Coordinator">The node.</param>
-/// <param name="Partition">Of the key.</param>
-/// <param name="Level">That it met.</param>
-/// <param name="Counted">Replicas whose acknowledgements counted, itself included.</param>
+/// <summary>
+/// A coordinator's report of an acknowledged write, with the replica sets of the cluster map that it used.
+/// </summary>
+/// <param name="StartedMicros">The time at which the coordinator began to count acknowledgments.</param>
+/// <param name="DecidedMicros">The time at which the write was acknowledged to the client.</param>
+/// <param name="Coordinator">The coordinator's node ID.</param>
+/// <param name="Partition">The key's partition.</param>
+/// <param name="Level">The write's consistency level.</param>
+/// <param name="Counted">The replicas whose acknowledgments counted, including the coordinator.</param>
 public sealed record WriteDecided(long StartedMicros, long DecidedMicros, int Coordinator, int Partition, ConsistencyLevel Level, IReadOnlyList<int> Counted)
 {
     public required DecidedBatches Sets { get; init; }
 
-    /// <summary>By the map that it went by.</summary>
+    /// <summary>Whether the coordinator's cluster map allowed sloppy quorums.</summary>
     public bool MayCountHints { get; init; }
 
-    /// <summary>Replicas that counted because a fallback kept a hint for them.</summary>
+    /// <summary>The replicas that counted because a fallback node stored a hint for them.</summary>
     public IReadOnlyList<int> HintedFor { get; init; } = [];
 
     public override string ToString() =>
@@ -26,9 +28,11 @@ public sealed record WriteDecided(long StartedMicros, long DecidedMicros, int Co
 }
 
 /// <summary>
-/// Invariant 3: towards a strict level count only distinct replicas of the sets that were complete at some time during the write, enough of them in the
-/// present set and, while the partition moves, in the new one, and hints only for other replicas of the sets, in sloppy keyspaces, below ALL. A newcomer's copy
-/// counts towards the new set alone, complete or not: whole copies of the present set say what the row is.
+/// Checks that each acknowledged write had a valid quorum (invariant 3). Only distinct replicas that were in sync at
+/// some time during the write count. The consistency level must be met in the current replica set and, while the
+/// partition moves, also in the new set. A hint counts only for a replica that was not counted itself, only with sloppy
+/// quorums, and only below ALL. A new replica counts toward the new set even while it is catching up, because the
+/// in-sync replicas of the current set have the row.
 /// </summary>
 public sealed class QuorumChecker
 {
@@ -38,7 +42,7 @@ public sealed class QuorumChecker
 
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>A replica became complete or incomplete. Unless told, a replica is incomplete.</summary>
+    /// <summary>Records whether a replica is in sync from this time on. Replicas are initially not in sync.</summary>
     /// <remarks>With <paramref name="isLocal"/>, the change concerns the local consistency levels only.</remarks>
     public void SetComplete(int node, int partition, bool complete, long atMicros, bool isLocal = false)
     {
@@ -53,7 +57,7 @@ public sealed class QuorumChecker
         foreach (int node in write.Counted)
         {
             if (!write.Sets.Members.Contains(node))
-                Report(write, $"counted node {node}, which is no replica");
+                Report(write, $"counted node {node}, which is not a replica");
             else if (!write.Sets.IsNewcomer(node) && !WasComplete(node, write, isLocal: false)
                 && !(Levels.IsLocal(write.Level) && WasComplete(node, write, isLocal: true)))
                 Report(write, $"counted node {node}, which was incomplete");
@@ -65,7 +69,7 @@ public sealed class QuorumChecker
             if (!write.MayCountHints || write.Level == ConsistencyLevel.All)
                 Report(write, $"counted a hint for node {target}");
             else if (!write.Sets.Members.Contains(target) || !nodes.Add(target))
-                Report(write, $"counted a hint for node {target}, which is no replica or counted already");
+                Report(write, $"counted a hint for node {target}, which is not a replica or was already counted");
         }
         CheckSet(write, nodes, write.Sets.Present);
         if (write.Sets.Pending.Count > 0)
@@ -99,7 +103,10 @@ public sealed class QuorumChecker
     private void Report(WriteDecided write, string what) =>
         _violations.Add(new Violation(Invariant, $"{write}: {what}"));
 
-    /// <summary>A copy that stops counting in the instant in which the write began counted at its beginning: both may be of one turn, in either order.</summary>
+    /// <summary>
+    /// Returns whether the replica was in sync at some time during the write. A replica that fell out of sync in the
+    /// same microsecond as the write began still counts, because the order of the two events is unknown.
+    /// </summary>
     private bool WasComplete(int node, WriteDecided write, bool isLocal)
     {
         if (!_completeness.TryGetValue((node, write.Partition, isLocal), out List<(long, bool)>? changes))

@@ -1,9 +1,9 @@
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariants 1 and 4 on values: no acknowledged write is lost, no delete is undone, nothing is read that was never written,
-/// and reads never go back behind what an earlier read returned. Sound, not complete: with concurrent or unknown
-/// operations it accepts every order that they allow.
+/// Checks invariants 1 and 4: no acknowledged write is lost, no delete is undone, no read returns a value that was
+/// never written, and no read returns an older value than an earlier quorum read. The check is sound but not complete,
+/// because it accepts any order of concurrent operations and of operations with an unknown outcome.
 /// </summary>
 public static class StaleReadChecker
 {
@@ -38,7 +38,10 @@ public static class StaleReadChecker
         return new Violation(InvariantOf(evidence), $"{read} returned {writer}, but {undone}: {evidence}", key.Key);
     }
 
-    /// <summary>Nil needs a reason that nothing known to be there outranks: never written, a delete, or a deadline that passed.</summary>
+    /// <summary>
+    /// Checks an operation that found the key absent. Either no write had to be visible to it, or there must be a
+    /// delete or a past expiry time that no visible write supersedes.
+    /// </summary>
     private static Violation? CheckAbsence(History history, KeyHistory key, Operation read)
     {
         Evidence? lost = key.FindSuperseding(null, read, mutation => mutation.WritesValue);

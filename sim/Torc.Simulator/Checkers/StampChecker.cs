@@ -2,16 +2,17 @@ using Torc.Base;
 
 namespace Torc.Simulator.Checkers;
 
-/// <summary>A node's report that a coordinator stamped a mutation.</summary>
-/// <param name="AtMicros">True time of the report.</param>
+/// <summary>A coordinator's report that it assigned a timestamp to a write.</summary>
+/// <param name="AtMicros">The simulation time of the report.</param>
 /// <param name="Node">The coordinator.</param>
-/// <param name="Partition">Of the key.</param>
-/// <param name="Version">The new stamp.</param>
+/// <param name="Partition">The key's partition.</param>
+/// <param name="Version">The new timestamp.</param>
 public readonly record struct StampIssued(long AtMicros, int Node, int Partition, Unsigned128 Version);
 
 /// <summary>
-/// Invariant 2: no stamp is issued twice in a partition (shards of a node have a clock each, and versions are compared within a key only), and those of one
-/// actor only rise.
+/// Checks invariant 2: within a partition, no timestamp is issued twice, and the timestamps of each actor (one run of a
+/// node's process) only increase. The check is per partition, because each shard has its own clock, and only versions
+/// of the same key are ever compared.
 /// </summary>
 public sealed class StampChecker
 {

@@ -3,18 +3,19 @@ using System.Globalization;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// What a stream with one group does when commands on it come one after the other: ids only grow, no entry is lost, and the group gives each one to one consumer and passes over none. Its state is
-/// what XINFO STREAM FULL tells of it, as text; null when there is no key.
+/// A sequential model of a stream with one consumer group: IDs only increase, no entry is lost, and the group delivers
+/// each entry to exactly one consumer. The state is a text form of the XINFO STREAM FULL reply, or null if the key does
+/// not exist.
 /// </summary>
 internal static class StreamModel
 {
     private const int TakenAtOnce = 2;
     private const string Zero = "0-0";
 
-    /// <param name="LastId">The greatest id that was ever given.</param>
-    /// <param name="Entries"><c>id=operation</c>, with blanks between them.</param>
-    /// <param name="GivenId">The last entry that the group gave to a consumer; null without a group.</param>
-    /// <param name="Pending"><c>id@consumer</c>, with blanks between them.</param>
+    /// <param name="LastId">The highest ID that the stream has generated.</param>
+    /// <param name="Entries">The entries, as space-separated <c>id=operation</c> pairs.</param>
+    /// <param name="GivenId">The ID of the last entry that the group delivered, or null if there is no group.</param>
+    /// <param name="Pending">The pending entries, as space-separated <c>id@consumer</c> pairs.</param>
     public sealed record State(string LastId, string Entries, string? GivenId, string Pending)
     {
         public static State Parse(string text)
@@ -28,10 +29,12 @@ internal static class StreamModel
 
     public static bool Knows(string command) => command[0] == 'X';
 
-    /// <summary>The answer as text, null for nil, and the next state.</summary>
-    /// <param name="command">Without the key.</param>
-    /// <param name="state">Before it.</param>
-    /// <param name="given">What it answered, if that is known: an id that a clock made can only be checked.</param>
+    /// <summary>Applies a command, and returns its reply as text (null for nil) and the next state.</summary>
+    /// <param name="command">The command, without its key.</param>
+    /// <param name="state">The state before the command.</param>
+    /// <param name="given">
+    /// The recorded reply, if known. The model can validate a clock-based ID, but cannot predict it.
+    /// </param>
     public static (string? Answer, string? Next) Run(string command, string? state, string? given)
     {
         string[] words = command.Split(' ');
@@ -39,9 +42,13 @@ internal static class StreamModel
         switch (words[0])
         {
             case "XADD":
-                string? id = words[1] == "*" ? given : before.LastId == Zero ? "1-0" : string.Create(CultureInfo.InvariantCulture, $"1-{Parse(before.LastId).Number + 1}");
+                string? id = words[1] == "*" ? given
+                    : before.LastId == Zero ? "1-0"
+                    : string.Create(CultureInfo.InvariantCulture, $"1-{Parse(before.LastId).Number + 1}");
                 bool grows = id is not null && Parse(id).CompareTo(Parse(before.LastId)) > 0;
-                return grows ? (id, (before with { LastId = id!, Entries = Join(before.Entries, $"{id}={words[2]}") }).ToString()) : ("an id above " + before.LastId, state);
+                return grows
+                    ? (id, (before with { LastId = id!, Entries = Join(before.Entries, $"{id}={words[2]}") }).ToString())
+                    : ("an id above " + before.LastId, state);
             case "XDEL":
                 string left = Without(before.Entries, words[1] + "=");
                 return (left == before.Entries ? "0" : "1", state is null ? null : (before with { Entries = left }).ToString());
@@ -57,11 +64,20 @@ internal static class StreamModel
         }
     }
 
-    /// <summary>Says for entries whose XADD got no answer which ids they have, as far as anybody saw them. What nobody ever saw need not have happened.</summary>
+    /// <summary>
+    /// Fills in the entry ID of each unanswered XADD from the replies that contain its entry. An XADD whose entry no
+    /// client saw is treated as having no effect.
+    /// </summary>
     public static void NameUnanswered(IReadOnlyList<Operation> operations)
     {
         Operation[] unanswered = [.. operations.Where(static operation =>
-            operation is { Kind: OperationKind.ChangeElement, Answer: null, Outcome: OperationOutcome.Unknown or OperationOutcome.Pending } && operation.Value!.StartsWith("XADD * ", StringComparison.Ordinal))];
+            operation is
+            {
+                Kind: OperationKind.ChangeElement,
+                Answer: null,
+                Outcome: OperationOutcome.Unknown or OperationOutcome.Pending
+            }
+            && operation.Value!.StartsWith("XADD * ", StringComparison.Ordinal))];
         if (unanswered.Length == 0)
             return;
         var ids = new Dictionary<string, string>();
@@ -83,7 +99,11 @@ internal static class StreamModel
         string[] taken = [.. Words(before.Entries).Where(entry => Parse(IdOf(entry)).CompareTo(given) > 0).Take(TakenAtOnce)];
         if (taken.Length == 0)
             return (null, before.ToString());
-        State after = before with { GivenId = IdOf(taken[^1]), Pending = Join(before.Pending, string.Join(' ', taken.Select(entry => $"{IdOf(entry)}@{consumer}"))) };
+        State after = before with
+        {
+            GivenId = IdOf(taken[^1]),
+            Pending = Join(before.Pending, string.Join(' ', taken.Select(entry => $"{IdOf(entry)}@{consumer}")))
+        };
         return (string.Join(' ', taken), after.ToString());
     }
 
@@ -99,5 +119,6 @@ internal static class StreamModel
 
     private static string Join(string words, string more) => words.Length == 0 ? more : $"{words} {more}";
 
-    private static string Without(string words, string beginning) => string.Join(' ', Words(words).Where(word => !word.StartsWith(beginning, StringComparison.Ordinal)));
+    private static string Without(string words, string beginning) =>
+        string.Join(' ', Words(words).Where(word => !word.StartsWith(beginning, StringComparison.Ordinal)));
 }

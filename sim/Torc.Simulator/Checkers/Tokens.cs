@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Written values name the operation that wrote them: <c>id:padding;</c>. Appends make a value a row of tokens, so
-/// that every read says exactly which operations it reflects.
+/// Creates and parses the values that clients write. Each is a token of the form <c>id:padding;</c>, which identifies
+/// the writing operation. Appends build a sequence of tokens, so every read shows exactly which writes it saw.
 /// </summary>
 public static class Tokens
 {
@@ -14,10 +14,15 @@ public static class Tokens
     public static string Make(long operationId, int paddingLength) =>
         $"{operationId.ToString(CultureInfo.InvariantCulture)}:{new string('x', paddingLength)};";
 
-    /// <summary>A number for a counter to begin with, so far from all others that every later one says whose it was.</summary>
+    /// <summary>
+    /// Returns an initial value for a counter. These values are far apart, so that a counter still identifies the write
+    /// after it has been incremented.
+    /// </summary>
     public static string MakeNumber(long operationId) => (operationId * NumbersApart).ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>The tokens of a value, each with its operation's id; false when this is no row of tokens.</summary>
+    /// <summary>
+    /// Splits a value into tokens and their operation IDs. Returns false if the value is not a sequence of tokens.
+    /// </summary>
     public static bool TryParse(string value, List<(long OperationId, string Token)> into)
     {
         into.Clear();

@@ -1,11 +1,14 @@
 namespace Torc.Simulator.Checkers;
 
-/// <summary>The root of one replica's Merkle tree, beside the one that its rows add up to, as far as they were all read.</summary>
+/// <summary>
+/// The root hash of a replica's Merkle tree, and the hash recomputed from its rows (<c>OfRows</c>). The latter is valid
+/// only if all rows could be read (<c>WereRead</c>).
+/// </summary>
 public readonly record struct ReplicaTree(int Node, int Partition, byte Keyspace, bool IsBuilt, ulong Root, ulong OfRows, bool WereRead = true);
 
 /// <summary>
-/// Invariant 7: a tree is that of exactly the rows that are stored. Invariant 10: after healing the roots of all replicas are equal. A tree that is
-/// still to be built says nothing yet.
+/// Checks that each Merkle tree matches the stored rows (invariant 7), and that all replicas have the same root after
+/// the faults are healed (invariant 10). Trees that have not been built yet are skipped.
 /// </summary>
 public static class TreeChecker
 {

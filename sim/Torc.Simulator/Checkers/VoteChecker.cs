@@ -3,8 +3,9 @@ using Torc.Core.Consensus;
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
-/// Invariant 9, of voters: what a voter promised for an epoch, and what it accepted, only rises. That no two maps come of it is <see cref="MapChecker"/>'s; a voter that
-/// went back on its word is seen here whether or not somebody made use of it.
+/// Checks that the Paxos ballots that a voter has promised and accepted for an epoch never decrease (invariant 9). This
+/// detects a broken promise even if it does not lead to conflicting cluster maps, which <see cref="MapChecker"/>
+/// detects.
 /// </summary>
 public sealed class VoteChecker
 {
@@ -13,12 +14,13 @@ public sealed class VoteChecker
 
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>A voter made its vote durable.</summary>
+    /// <summary>Checks a vote that a voter has persisted.</summary>
     public void Saved(int node, AcceptorState vote)
     {
         (ulong, ulong) key = (vote.Birth, vote.Epoch);
         if (_votes.TryGetValue(key, out AcceptorState? before) && (vote.Promised < before.Promised || vote.Accepted < before.Accepted))
-            _violations.Add(new Violation(9, $"node {node} promised {before.Promised} and accepted {before.Accepted} for epoch {vote.Epoch}, then {vote.Promised} and {vote.Accepted}"));
+            _violations.Add(new Violation(9, $"node {node} promised {before.Promised} and accepted {before.Accepted} "
+                + $"for epoch {vote.Epoch}, then {vote.Promised} and {vote.Accepted}"));
         _votes[key] = vote;
     }
 }

@@ -8,12 +8,14 @@ using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What callers of a run share.</summary>
-internal sealed record CallerContext(EventQueue Queue, SimulatedNetwork Network, Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense, Defect Defect = Defect.None);
+/// <summary>The state that all <see cref="Caller"/>s of a run share.</summary>
+internal sealed record CallerContext(
+    EventQueue Queue, SimulatedNetwork Network, Func<IReadOnlyList<SimulatedMachine>> Machines,
+    Action<string> ReportNonsense, Defect Defect = Defect.None);
 
 /// <summary>
-/// A connection to some node for clients that do one thing at a time: some commands, whose replies come together. Null instead: the connection was lost, or its client
-/// gave up.
+/// A simulated client connection with one call in progress at a time. A call sends a pipeline of commands, and passes
+/// all their replies to a callback. The callback gets null if the connection is lost or the call times out.
 /// </summary>
 internal sealed class Caller
 {
@@ -35,16 +37,16 @@ internal sealed class Caller
         _connector = new ClientConnector(context.Network, ClientContext.AddressOf(client)) { OnReply = OnReply, OnLost = () => End(null) };
     }
 
-    /// <summary>Of its reads and writes.</summary>
+    /// <summary>The consistency level of the connection's reads and writes.</summary>
     public ConsistencyLevel Level { get; init; } = ConsistencyLevel.Quorum;
 
     public bool IsConnected => _connector.IsConnected;
 
     public bool IsBusy => _answered is not null;
 
-    /// <summary>Tries one node after the other.</summary>
-    /// <param name="ready">At once when there is a connection.</param>
-    /// <param name="patienceMicros">For the greeting.</param>
+    /// <summary>Tries random nodes until a connection succeeds.</summary>
+    /// <param name="ready">Called when the connection is ready, or immediately if it is already open.</param>
+    /// <param name="patienceMicros">The timeout of the initial TORC.CONSISTENCY command.</param>
     public void Connect(long patienceMicros, Action ready)
     {
         if (IsConnected)
@@ -56,7 +58,7 @@ internal sealed class Caller
         ConnectTo(machines[_random.Below(machines.Count)], patienceMicros, ready, () => After(RetryMicros, () => Connect(patienceMicros, ready)));
     }
 
-    /// <summary>Tries one node.</summary>
+    /// <summary>Makes one attempt to connect to the given node.</summary>
     public void ConnectTo(SimulatedMachine machine, long patienceMicros, Action ready, Action failed) =>
         _connector.Connect(ClusterContext.ClientAddress(machine.Id), connected =>
         {
@@ -79,7 +81,7 @@ internal sealed class Caller
         _connector.Send(bytes.Written);
     }
 
-    /// <summary>Closes the connection, whatever is under way.</summary>
+    /// <summary>Closes the connection, and fails the call in progress, if any.</summary>
     public void Leave()
     {
         _connector.Drop();
@@ -92,7 +94,7 @@ internal sealed class Caller
     {
         if (!IsBusy)
         {
-            _context.ReportNonsense($"client {_client} got a reply to nothing: {reply}");
+            _context.ReportNonsense($"client {_client} got an unsolicited reply: {reply}");
             return;
         }
         _replies.Add(reply);

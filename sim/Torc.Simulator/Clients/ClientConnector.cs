@@ -4,7 +4,10 @@ using Torc.Simulator.Network;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>A client's connection: commands out, replies in order. One at a time; after it is lost, connect again.</summary>
+/// <summary>
+/// Manages a client's single connection: sends commands, and parses the replies in order. The client must connect again
+/// after the connection is lost.
+/// </summary>
 internal sealed class ClientConnector(SimulatedNetwork network, int address) : IConnectionHandler
 {
     private readonly RespReplyReader _reader = new();
@@ -13,7 +16,7 @@ internal sealed class ClientConnector(SimulatedNetwork network, int address) : I
 
     public bool IsConnected => _end is { IsOpen: true };
 
-    /// <summary>A reply to the oldest unanswered command.</summary>
+    /// <summary>Called with the reply to the oldest unanswered command.</summary>
     public required Action<RespValue> OnReply { get; init; }
 
     public required Action OnLost { get; init; }
@@ -37,7 +40,7 @@ internal sealed class ClientConnector(SimulatedNetwork network, int address) : I
 
     public void Send(ReadOnlySpan<byte> bytes) => _end!.Send(bytes);
 
-    /// <summary>Gives the connection up; <see cref="OnLost"/> is not called.</summary>
+    /// <summary>Closes the connection without calling <see cref="OnLost"/>.</summary>
     public void Drop()
     {
         _attempt++;
@@ -52,7 +55,7 @@ internal sealed class ClientConnector(SimulatedNetwork network, int address) : I
         {
             ReplyOutcome outcome = _reader.Read(ref rest, out RespValue? reply, out RespError? error);
             if (outcome == ReplyOutcome.Error)
-                throw new InvariantException($"a node sent what is no reply: {error!.Message}");
+                throw new InvariantException($"a node sent a malformed reply: {error!.Message}");
             if (outcome == ReplyOutcome.Reply)
                 OnReply(reply!);
         }

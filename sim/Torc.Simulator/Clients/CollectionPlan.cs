@@ -3,14 +3,18 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What clients send for keys that hold collections: families s, h, z and l, and m for streams (<see cref="StreamPlan"/>). Few names, so that changes meet; in a list each element names the operation that brought it.</summary>
+/// <summary>
+/// Generates commands for collections. A key's first letter, its family, gives the type: s (set), h (hash), z (sorted
+/// set), l (list) or m (stream, see <see cref="StreamPlan"/>). There are few member names, so that writes collide. Each
+/// list element is the ID of the operation that pushed it.
+/// </summary>
 internal static class CollectionPlan
 {
     private const int Names = 5, Scores = 4;
 
     public static bool IsCollection(char family) => family is 's' or 'h' or 'z' or 'l' or StreamPlan.Family;
 
-    /// <summary>The command that reads all of a collection; the key comes second.</summary>
+    /// <summary>Returns the command that reads an entire collection.</summary>
     public static string[] Reading(string key) => key[0] switch
     {
         's' => ["SMEMBERS", key],
@@ -20,10 +24,12 @@ internal static class CollectionPlan
         _ => ["LRANGE", key, "0", "-1"],
     };
 
-    /// <summary>A change, without its key.</summary>
-    /// <param name="family">Of the key.</param>
-    /// <param name="choice">Decides what it is.</param>
-    /// <param name="operationId">Names what comes to a list.</param>
+    /// <summary>
+    /// Returns a write command in the notation of <see cref="CollectionModel"/>, which omits the key.
+    /// </summary>
+    /// <param name="family">The key's first letter, which gives its type.</param>
+    /// <param name="choice">A random number that selects the command and its arguments.</param>
+    /// <param name="operationId">The element to push, if the key is a list.</param>
     public static string Change(char family, int choice, long operationId)
     {
         string name = ((char)('a' + choice % Names)).ToString();
@@ -46,7 +52,7 @@ internal static class CollectionPlan
         };
     }
 
-    /// <summary>A change as it is sent.</summary>
+    /// <summary>Converts a write from the model's notation to a Redis command.</summary>
     public static string[] Sent(string change, string key)
     {
         if (StreamModel.Knows(change))

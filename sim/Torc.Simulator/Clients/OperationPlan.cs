@@ -6,20 +6,27 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What a client's n-th operation will be; depends on the seed, the client and n alone, so that any may be left out.</summary>
-/// <param name="Kind">What it does.</param>
-/// <param name="KeyFamily">p: plain, a: appended to, e: with deadlines; upper case in the keyspace that is flushed. Held to one order: x: counters, y: appended to, s, h, z, l and m: collections.</param>
-/// <param name="KeyIndex">Which of the family's keys.</param>
-/// <param name="PaddingLength">Length of the value beyond its id.</param>
-/// <param name="LifetimeMs">Until its deadline; 0 for none (an Expire without is a PERSIST).</param>
-/// <param name="Choice">Decides what is done to a collection.</param>
+/// <summary>
+/// The plan for a client's n-th operation. It depends only on the seed, the client and n, so that operations can be
+/// dropped independently to shrink a failing run.
+/// </summary>
+/// <param name="Kind">The type of command.</param>
+/// <param name="KeyFamily">
+/// The key's first letter: p for plain strings, a for strings that are appended to, and e for strings with TTLs, in
+/// uppercase in the database that is flushed. The keys that are checked for linearizability use x for counters, y for
+/// appends, and s, h, z, l and m for collections.
+/// </param>
+/// <param name="KeyIndex">The key's number within its family.</param>
+/// <param name="PaddingLength">The number of padding bytes that follow the operation ID in the value.</param>
+/// <param name="LifetimeMs">The TTL, or 0 for none. An Expire with 0 is sent as PERSIST.</param>
+/// <param name="Choice">A random number that selects the command for a collection.</param>
 internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily, int KeyIndex, int PaddingLength, long LifetimeMs, int Choice)
 {
     private const long LifetimeMsMax = 8_000;
     private const char Counters = 'x';
     private const int ChoicesMax = 1_000;
 
-    /// <summary>The same for a client of the keyspace that is flushed; null: a flush.</summary>
+    /// <summary>Picks an operation for a client of the database that is flushed. Returns null for a FLUSHDB.</summary>
     public static OperationPlan? DrawInFlushed(SeededRandom random, WorkloadOptions options)
     {
         OperationPlan plan = Draw(random, options);
@@ -47,7 +54,9 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
 
     public string Key(long epoch) => string.Create(CultureInfo.InvariantCulture, $"{KeyFamily}{KeyIndex}.{epoch}");
 
-    /// <summary>What it writes, which names the operation.</summary>
+    /// <summary>
+    /// Returns the value to write, which identifies the operation, or the command if the key is a collection.
+    /// </summary>
     public string Value(long operationId) => KeyFamily == StreamPlan.Family ? StreamPlan.Change(KeyIndex, Choice, operationId)
         : Kind == OperationKind.ChangeElement ? CollectionPlan.Change(KeyFamily, Choice, operationId)
         : KeyFamily == Counters ? Tokens.MakeNumber(operationId) : Tokens.Make(operationId, PaddingLength);
@@ -82,7 +91,7 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
     }
 }
 
-/// <summary>Operations as commands, and replies as outcomes.</summary>
+/// <summary>Encodes operations as RESP commands.</summary>
 internal static class RespRequests
 {
     public static void Write(ByteWriter to, params ReadOnlySpan<string> arguments)
@@ -97,7 +106,9 @@ internal static class RespRequests
         }
     }
 
-    /// <summary>What a connection begins with; gives how many replies that has.</summary>
+    /// <summary>
+    /// Writes the commands that set up a new connection, and returns the number of replies to expect.
+    /// </summary>
     public static int WriteGreeting(
         ByteWriter to, int keyspace, ConsistencyLevel read, ConsistencyLevel write, string order = "bulk")
     {

@@ -1,14 +1,17 @@
 namespace Torc.Simulator.Clients;
 
-/// <summary>What clients send for keys that are held to one order (<see cref="Checkers.OrderChecker"/>).</summary>
+/// <summary>
+/// The commands that clients use on the keys that are checked for linearizability
+/// (<see cref="Checkers.OrderChecker"/>).
+/// </summary>
 public enum OrderedCommands
 {
-    /// <summary>There are no such clients.</summary>
+    /// <summary>The run has no such keys.</summary>
     None,
 
-    /// <summary>GET, and what reads before it writes: INCR, APPEND, SET NX, GETDEL.</summary>
+    /// <summary>GET and the read-modify-write commands: INCR, APPEND, SET NX and GETDEL.</summary>
     Changes,
 
-    /// <summary>SET and DEL, too.</summary>
+    /// <summary>The commands of <see cref="Changes"/>, and also SET and DEL.</summary>
     All,
 }

@@ -4,29 +4,34 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What a reply says about its operation.</summary>
+/// <summary>Translates replies into the outcomes of operations in the history.</summary>
 internal static class ReplyReading
 {
-    /// <summary>Errors that promise that nothing was applied.</summary>
+    /// <summary>The error codes that guarantee that the command had no effect.</summary>
     private static readonly string[] RefusalWords = ["UNAVAILABLE", "LOADING", "BUSY", "DISKFULL", "DAMAGED", "STALEMAP"];
 
-    /// <summary>What INCR says when there is nothing to add to.</summary>
+    /// <summary>The errors that INCR returns if the value cannot be incremented.</summary>
     private static readonly string[] NoNumber = ["ERR value is not an integer", "ERR increment or decrement would overflow"];
 
     private static readonly string[] TooLarge = ["ERR the value is too large", "ERR string exceeds maximum allowed size"];
 
-    /// <summary>Whether an error that begins so promises that nothing was applied.</summary>
+    /// <summary>Returns whether an error code guarantees that the command had no effect.</summary>
     public static bool IsRefusal(string word) => RefusalWords.Contains(word);
 
-    /// <summary>The same of the whole error: a value that outgrew a small segment is refused, too.</summary>
-    public static bool IsRefused(RespValue reply) => reply.IsError && (IsRefusal(reply.Text.Split(' ')[0]) || Array.Exists(TooLarge, text => reply.Text.StartsWith(text, StringComparison.Ordinal)));
+    /// <summary>
+    /// Returns whether the reply is an error that guarantees that the command had no effect. This includes values that
+    /// are too large for the simulator's small log segments.
+    /// </summary>
+    public static bool IsRefused(RespValue reply) => reply.IsError
+        && (IsRefusal(reply.Text.Split(' ')[0])
+        || Array.Exists(TooLarge, text => reply.Text.StartsWith(text, StringComparison.Ordinal)));
 
-    /// <summary>Completes the operation; false when this is no reply that the command may have.</summary>
+    /// <summary>Records the operation's outcome. Returns false if the reply is not valid for the command.</summary>
     public static bool TryComplete(Operation operation, RespValue reply, long nowMicros)
     {
         if (operation.IsFlush)
         {
-            // Some partitions may have done it whatever the error says.
+            // After any error, some partitions may still have been flushed.
             bool isDone = reply is { IsError: false, Text: "OK" };
             History.Complete(operation, isDone ? OperationOutcome.Done : OperationOutcome.Unknown, nowMicros);
             return isDone || reply.IsError;
@@ -72,7 +77,9 @@ internal static class ReplyReading
         return outcome is not null;
     }
 
-    /// <summary>False for errors that say the same of every key.</summary>
+    /// <summary>
+    /// Records the outcome of a stream command. Returns false for errors that are not specific to streams.
+    /// </summary>
     private static bool TryCompleteStream(Operation operation, RespValue reply, long nowMicros)
     {
         if (operation.Kind != OperationKind.Read)

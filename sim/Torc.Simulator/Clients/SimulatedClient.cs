@@ -9,9 +9,10 @@ using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What clients of a run share.</summary>
+/// <summary>The state that all clients of a run share.</summary>
 internal sealed record ClientContext(
-    WorkloadOptions Options, EventQueue Queue, Network.SimulatedNetwork Network, History History, Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense,
+    WorkloadOptions Options, EventQueue Queue, Network.SimulatedNetwork Network, History History,
+        Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense,
     Defect Defect)
 {
     private const int AddressOffset = 1000;
@@ -23,8 +24,9 @@ internal sealed record ClientContext(
 }
 
 /// <summary>
-/// A client: connects to some node, sends batches of commands, waits for all replies, pauses. When the connection is lost or its
-/// patience ends, what is unanswered is unknown for ever, and it connects to another node.
+/// A client that connects to a random node, and then repeatedly sends a pipeline, waits for all replies and pauses.
+/// After a timeout or a lost connection, it records the unanswered operations as having an unknown outcome, and
+/// reconnects to a random node.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -45,11 +47,13 @@ internal sealed class SimulatedClient
     private int _greetingsAwaited;
     private bool _stopped;
 
-    /// <param name="context">Shared by the run's clients.</param>
-    /// <param name="index">Which client this is.</param>
-    /// <param name="random">Its own generator.</param>
-    /// <param name="levels">The run's levels; some clients take others.</param>
-    /// <param name="isDropped">Operations, by number, that a shrunk run leaves out.</param>
+    /// <param name="context">The state that the run's clients share.</param>
+    /// <param name="index">The client's number.</param>
+    /// <param name="random">The client's own random number generator.</param>
+    /// <param name="levels">The run's consistency levels. Some clients pick random levels instead.</param>
+    /// <param name="isDropped">
+    /// Returns whether the operation with a given number was dropped to shrink a failing run.
+    /// </param>
     public SimulatedClient(
         ClientContext context, int index, SeededRandom random, (ConsistencyLevel Read, ConsistencyLevel Write) levels, Func<int, bool> isDropped)
     {
@@ -69,7 +73,7 @@ internal sealed class SimulatedClient
 
     public void Start() => Next(_random.Between(0, ReconnectMsMax * Instant.MicrosPerMs), Connect);
 
-    /// <summary>Sends nothing new; what is unanswered may still be answered.</summary>
+    /// <summary>Stops sending commands. Outstanding replies are still recorded.</summary>
     public void Stop() => _stopped = true;
 
     private void Connect()
@@ -87,7 +91,8 @@ internal sealed class SimulatedClient
             using var bytes = new ByteWriter();
             _greetingsAwaited = RespRequests.WriteGreeting(
                 bytes, _flushes ? Operation.FlushedKeyspace : 0, ReadLevelSent, _writeLevel,
-                order: _index % 2 == 0 ? "key" : "bulk"); // overlapping commands take other routes than a series
+                // Use both pipeline orders, because they exercise different code paths.
+                order: _index % 2 == 0 ? "key" : "bulk");
             _connector.Send(bytes.Written);
             StartPatience();
         });
@@ -164,7 +169,7 @@ internal sealed class SimulatedClient
         }
         else if (!_unanswered.TryDequeue(out Operation? operation))
         {
-            _context.ReportNonsense($"client {_index} got a reply to nothing: {reply}");
+            _context.ReportNonsense($"client {_index} got an unsolicited reply: {reply}");
         }
         else if (!ReplyReading.TryComplete(operation, reply, _context.Queue.NowMicros))
         {
@@ -215,7 +220,10 @@ internal sealed class SimulatedClient
 
     private void ConnectLater() => Next(_random.Between(ReconnectMsMin, ReconnectMsMax) * Instant.MicrosPerMs, Connect);
 
-    /// <summary>A client does one thing next: a lost connection takes the place of the batch that was to be sent on it.</summary>
+    /// <summary>
+    /// Schedules the client's next action and cancels the previous one, so that a reconnect replaces a batch that was
+    /// scheduled for the lost connection.
+    /// </summary>
     private void Next(long micros, Action action)
     {
         _next?.Cancel();

@@ -5,8 +5,9 @@ using Torc.Simulator.Checkers;
 namespace Torc.Simulator.Clients;
 
 /// <summary>
-/// What clients send for keys that hold streams, family m: each entry names the operation that brought it, and consumers of one group share them. Of every other key the ids come from the
-/// clocks of nodes; those of the others are small numbers, so that clients can name entries to acknowledge and to remove.
+/// Generates commands for streams, whose keys start with m. Each entry contains the ID of the operation that added it,
+/// and the consumers of one group share the entries. Odd-numbered keys use entry IDs from the nodes' clocks.
+/// Even-numbered keys use small sequential IDs, so that clients can guess entries for XACK and XDEL.
 /// </summary>
 internal static class StreamPlan
 {
@@ -15,12 +16,12 @@ internal static class StreamPlan
     private const string Group = "g";
     private const int Consumers = 3, Named = 12, TakenAtOnce = 2;
 
-    /// <summary>Errors that are answers.</summary>
+    /// <summary>The errors that the model treats as normal replies.</summary>
     private static readonly string[] Answers = ["NOGROUP", "BUSYGROUP"];
 
     public static string[] Reading(string key) => ["XINFO", "STREAM", key, "FULL", "COUNT", "0"];
 
-    /// <summary>A change, without its key.</summary>
+    /// <summary>Returns a write command in the notation of <see cref="StreamModel"/>, which omits the key.</summary>
     public static string Change(int key, int choice, long operationId)
     {
         int drawn = choice % 10, rest = choice / 10;
@@ -34,7 +35,7 @@ internal static class StreamPlan
         };
     }
 
-    /// <summary>A change as it is sent.</summary>
+    /// <summary>Converts a write from the model's notation to a Redis command.</summary>
     public static string[] Sent(string change, string key)
     {
         string[] words = change.Split(' ');
@@ -48,7 +49,10 @@ internal static class StreamPlan
         };
     }
 
-    /// <summary>What a change answered, as <see cref="StreamModel"/> says it; false when that is no answer to it.</summary>
+    /// <summary>
+    /// Converts a write's reply to the notation of <see cref="StreamModel"/>. Returns false for an error that the model
+    /// does not cover.
+    /// </summary>
     public static bool TryAnswer(RespValue reply, out string? answer)
     {
         string word = reply.Text.Split(' ')[0];
@@ -62,13 +66,16 @@ internal static class StreamPlan
         return !reply.IsError || Answers.Contains(word);
     }
 
-    /// <summary>What is read of a stream, in the form of the model's state.</summary>
+    /// <summary>Converts an XINFO STREAM FULL reply to the model's state format.</summary>
     public static string StateOf(RespValue reply)
     {
         RespValue? group = reply["groups"]!.Items.SingleOrDefault();
         IEnumerable<string>? pending = group?["pending"]!.Items.Select(static entry => $"{entry.Items[0].Text}@{entry.Items[1].Text}");
-        return new StreamModel.State(reply["last-generated-id"]!.Text, Entries(reply["entries"]!), group?["last-delivered-id"]!.Text, string.Join(' ', pending ?? [])).ToString();
+        return new StreamModel.State(
+            reply["last-generated-id"]!.Text, Entries(reply["entries"]!), group?["last-delivered-id"]!.Text,
+            string.Join(' ', pending ?? [])).ToString();
     }
 
-    private static string Entries(RespValue entries) => string.Join(' ', entries.Items.Select(static entry => $"{entry.Items[0].Text}={entry.Items[1].Items[1].Text}"));
+    private static string Entries(RespValue entries) => string.Join(' ', entries.Items.Select(
+        static entry => $"{entry.Items[0].Text}={entry.Items[1].Items[1].Text}"));
 }

@@ -8,7 +8,10 @@ using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>After healing: reads every key of one keyspace at level ALL, some at a time, each until it is answered. Its reads are part of the history.</summary>
+/// <summary>
+/// Reads every key of a database at level ALL after the faults are healed. It reads in batches, retries each key until
+/// it succeeds, and adds its reads to the history for the checkers.
+/// </summary>
 internal sealed class VerifyingReader
 {
     private const int Index = 999;
@@ -28,7 +31,9 @@ internal sealed class VerifyingReader
     private int _greetingsAwaited;
     private bool _refused;
 
-    public VerifyingReader(EventQueue queue, SimulatedNetwork network, History history, IReadOnlyList<int> machines, int keyspace, Action<string> reportNonsense)
+    public VerifyingReader(
+        EventQueue queue, SimulatedNetwork network, History history, IReadOnlyList<int> machines, int keyspace,
+        Action<string> reportNonsense)
     {
         _keyspace = keyspace;
         _queue = queue;
@@ -40,7 +45,7 @@ internal sealed class VerifyingReader
 
     public bool IsDone { get; private set; }
 
-    /// <param name="keys">Of that keyspace.</param>
+    /// <param name="keys">The keys to read, which must all be in this reader's database.</param>
     public void Start(IEnumerable<string> keys)
     {
         foreach (string key in keys)

@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Simulator.Clients;
 
-/// <summary>What clients do in a run.</summary>
+/// <summary>The settings of the clients that send single-key commands in a run.</summary>
 public sealed record WorkloadOptions
 {
     public int Clients { get; init; } = 5;
@@ -10,10 +10,13 @@ public sealed record WorkloadOptions
     /// <summary>Mean pause of a client between two batches, in microseconds.</summary>
     public long PauseMeanMicros { get; init; } = 20_000;
 
-    /// <summary>Commands that a client sends at once.</summary>
+    /// <summary>The maximum number of commands in a pipeline.</summary>
     public int PipelineMax { get; init; } = 3;
 
-    /// <summary>Kinds of keys, each as often as it is named (<see cref="OperationPlan"/>).</summary>
+    /// <summary>
+    /// The kinds of keys, one letter each (see <see cref="OperationPlan"/>). Repeating a letter makes that kind more
+    /// frequent.
+    /// </summary>
     public string Families { get; init; } = "ppae";
 
     /// <summary>Keys in use at a time, per kind of key.</summary>
@@ -22,12 +25,15 @@ public sealed record WorkloadOptions
     /// <summary>Keys get new names after this long, so that the history of one key stays short enough to check.</summary>
     public long KeyLifeMicros { get; init; } = 20_000_000;
 
-    /// <summary>Not 0: each name is in use three times, so long apart. Meanwhile promises lapse, deadlines come and tombstones are collected.</summary>
+    /// <summary>
+    /// If not 0, each key name is used in three periods that are this far apart. In between, Paxos promises lapse, keys
+    /// expire and tombstones are collected.
+    /// </summary>
     public long KeyReturnMicros { get; init; }
 
     public int ValueBytesMax { get; init; } = 200;
 
-    /// <summary>Relative frequencies.</summary>
+    /// <summary>The frequency of reads, relative to the other weights.</summary>
     public int ReadWeight { get; init; } = 10;
 
     public int WriteWeight { get; init; } = 8;
@@ -36,36 +42,39 @@ public sealed record WorkloadOptions
 
     public int WriteIfAbsentWeight { get; init; } = 2;
 
-    /// <summary>Of INCR, too.</summary>
+    /// <summary>The relative frequency of APPEND, INCR and writes to collections.</summary>
     public int AppendWeight { get; init; } = 4;
 
     public int ExpireWeight { get; init; } = 2;
 
     public int ReadAndDeleteWeight { get; init; }
 
-    /// <summary>Share of the operations that are about streams, beside <see cref="Families"/>.</summary>
+    /// <summary>The fraction of operations that use a stream instead of a key from <see cref="Families"/>.</summary>
     public double StreamShare { get; init; }
 
-    /// <summary>Share of clients that work at level ONE or ALL instead of the run's.</summary>
+    /// <summary>The fraction of clients that use random consistency levels instead of the run's levels.</summary>
     public double OtherLevelShare { get; init; }
 
-    /// <summary>Share of clients whose keys are in a keyspace that they flush.</summary>
+    /// <summary>The fraction of clients that use a second database, which they occasionally flush.</summary>
     public double FlushingShare { get; init; }
 
-    /// <summary>Share of the operations of those that are flushes.</summary>
+    /// <summary>The fraction of a flushing client's operations that are FLUSHDB.</summary>
     public double FlushShare { get; init; } = 0.02;
 
-    /// <summary>A client gives an answer up after this and connects again, in milliseconds.</summary>
+    /// <summary>How long a client waits for its replies before it reconnects.</summary>
     public long PatienceMs { get; init; } = 6_000;
 
-    /// <summary>What the names of keys end with at a time.</summary>
+    /// <summary>Returns the suffix of the key names that are in use at the given time.</summary>
     public long KeyEpochAt(long micros)
     {
         long life = micros / KeyLifeMicros, apart = KeyReturnMicros / KeyLifeMicros;
         return apart == 0 ? life : (life / (3 * apart) * apart) + (life % apart);
     }
 
-    /// <summary>For keys that are held to one order: few, with many clients each, and so short-lived that their order can be found.</summary>
+    /// <summary>
+    /// The workload for the linearizability checker. It has few keys with many clients each, and uses each key only
+    /// briefly to keep the search tractable.
+    /// </summary>
     public static WorkloadOptions Ordered { get; } = new()
     {
         Clients = 4,
@@ -100,7 +109,10 @@ public sealed record WorkloadOptions
         return drawn with { KeyLifeMicros = Math.Min(drawn.KeyLifeMicros, lifeMax) };
     }
 
-    /// <summary>On one key, when nothing delays them: more have too many orders to search them all.</summary>
+    /// <summary>
+    /// The limit on the mean number of operations per key, assuming instant replies. Longer histories have too many
+    /// possible orders to search.
+    /// </summary>
     private const int OrderedOperationsMean = 60;
 
     public static WorkloadOptions Draw(SeededRandom random) => new()

@@ -3,9 +3,11 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Cluster;
 
-/// <summary>The write in a message that brings one for its receiver to apply, whichever way it came.</summary>
-/// <param name="Operation">Of its coordinator.</param>
-/// <param name="Version">The greatest in it.</param>
+/// <summary>
+/// Identifies the write in a peer message, for all message kinds that carry a write for the receiver to apply.
+/// </summary>
+/// <param name="Operation">The ID of the operation at the write's coordinator.</param>
+/// <param name="Version">The highest version in the write.</param>
 internal readonly record struct CarriedWrite(ulong Operation, Version Version)
 {
     public static bool TryRead(in PeerMessage message, out CarriedWrite carried)
@@ -21,7 +23,8 @@ internal readonly record struct CarriedWrite(ulong Operation, Version Version)
             PeerMessageKind.Proposal => WriteMessage.TryRead(ProposalMessage.WriteBodyOf(message.Body), out write),
             PeerMessageKind.Edit or PeerMessageKind.EditProposal => EditMessage.TryRead(message.Body, out edit),
             PeerMessageKind.Relay => RelayMessage.TryRead(message.Body, out RelayMessage relay) && WriteMessage.TryRead(relay.WriteBody, out write),
-            PeerMessageKind.PassedWrite => PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed) && WriteMessage.TryRead(passed.WriteBody, out write),
+            PeerMessageKind.PassedWrite => PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed)
+                && WriteMessage.TryRead(passed.WriteBody, out write),
             _ => false,
         };
         carried = message.Kind is PeerMessageKind.Edit or PeerMessageKind.EditProposal

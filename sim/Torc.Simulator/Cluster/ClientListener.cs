@@ -6,7 +6,9 @@ using Torc.Simulator.Network;
 
 namespace Torc.Simulator.Cluster;
 
-/// <summary>The client connections of one node: real RESP bytes in and out of its sessions.</summary>
+/// <summary>
+/// Accepts a simulated node's client connections, and passes real RESP bytes to and from their sessions.
+/// </summary>
 internal sealed class ClientListener(NodeHost host)
 {
     private long _lastId;
@@ -21,7 +23,10 @@ internal sealed class ClientListener(NodeHost host)
         return connection;
     }
 
-    /// <summary>A shard's replies, ranges of the bytes; those of connections that are gone are dropped.</summary>
+    /// <summary>
+    /// Delivers a shard's replies, each of which is a range of <paramref name="bytes"/>. Replies for closed connections
+    /// are dropped.
+    /// </summary>
     public void Deliver(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies)
     {
         while (!replies.IsEmpty)
@@ -53,7 +58,7 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
 
     public void Closed(ConnectionEnd source) => host.WhenAwake(Close);
 
-    /// <summary>What the replies let through goes on.</summary>
+    /// <summary>Passes replies to the session, and then runs the commands that were waiting for them.</summary>
     internal void Deliver(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies)
     {
         while (!_closed && !replies.IsEmpty)
@@ -105,7 +110,10 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
         return _isPaused;
     }
 
-    /// <summary>Runs what the session has for shards. Replies of a turn come back through <see cref="Deliver"/>, possibly during it.</summary>
+    /// <summary>
+    /// Runs the session's pending requests on their shards. Replies return through <see cref="Deliver"/>, possibly
+    /// before this method returns.
+    /// </summary>
     private void Dispatch()
     {
         for (int shard = 0; shard < host.Shards.Count; shard++)

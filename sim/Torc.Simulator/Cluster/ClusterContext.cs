@@ -12,31 +12,35 @@ using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Cluster;
 
-/// <summary>Hears what nodes report.</summary>
+/// <summary>Receives the events of all simulated nodes.</summary>
 internal interface INodeObserver
 {
     void OnNodeEvent(int node, in NodeEvent happened);
 
-    /// <summary>A process is about to serve: what it knows of its copies.</summary>
+    /// <summary>
+    /// Called before a process starts to serve, so that the observer can record which of its replicas are in sync.
+    /// </summary>
     void OnNodeStarted(int node, TorcNode torc);
 
-    /// <summary>A process made a map durable, and is about to go by it.</summary>
+    /// <summary>Called when a process has persisted a cluster map, before it uses the map.</summary>
     void OnMapDurable(int node, NodeIdentity identity, ClusterMap map);
 
-    /// <summary>A write for a replica is there: it is about to be applied.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="version">Of the write.</param>
-    /// <param name="epoch">At which the partition last changed, by the node's map.</param>
+    /// <summary>Called when a write reaches a replica, before it is applied.</summary>
+    /// <param name="node">The replica's node ID.</param>
+    /// <param name="version">The write's version.</param>
+    /// <param name="epoch">
+    /// The epoch at which the partition last changed, according to the replica's cluster map.
+    /// </param>
     void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch);
 
-    /// <summary>A voter made its vote durable.</summary>
+    /// <summary>Called when a voter has persisted its vote on a cluster map.</summary>
     void OnVoteDurable(int node, AcceptorState vote);
 
-    /// <summary>A process stops itself because a sync failed: what was not synced before is gone.</summary>
+    /// <summary>Called when a process exits because a disk sync failed. Its unsynced data is lost.</summary>
     void OnDiskFailed(int node);
 }
 
-/// <summary>What all machines of a run share.</summary>
+/// <summary>The state that all machines of a run share.</summary>
 internal sealed record ClusterContext(
     RunSettings Settings,
     FormationSettings Formation,
@@ -46,7 +50,7 @@ internal sealed record ClusterContext(
     INodeObserver Observer,
     Defect Defect)
 {
-    /// <summary>True wall clock at the start of a run: some day in 2026.</summary>
+    /// <summary>The correct wall clock time at the start of a run, an arbitrary day in 2026.</summary>
     public const long EpochWallMs = 1_790_000_000_000;
 
     private const int ClientAddressOffset = 100;
@@ -57,8 +61,9 @@ internal sealed record ClusterContext(
     private const ulong HostLabel = 1UL << 60;
 
     /// <summary>
-    /// What a machine is told: beyond the first nodes they join the cluster that those make. Its seeds are members, as far as the operator knows. A first
-    /// node that lost its disk when none of the others is a member any more is told so too.
+    /// Returns a machine's bootstrap settings. The initial nodes form the cluster, and later machines join it with the
+    /// current members as seeds. An initial node also joins through seeds if it has lost its disk and none of the other
+    /// initial nodes is still a member.
     /// </summary>
     public FormationSettings FormationOf(SimulatedMachine machine)
     {
@@ -69,25 +74,33 @@ internal sealed record ClusterContext(
         return isFirst && !knowsNobody ? Formation : Formation with { FirstNodes = [], Seeds = members.Length > 0 ? members : Formation.FirstNodes };
     }
 
-    /// <summary>Addresses of the members by the newest map; empty before the first.</summary>
+    /// <summary>
+    /// Returns the members' addresses in the newest cluster map, or an empty list until the cluster has formed.
+    /// </summary>
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
 
-    /// <summary>Is called when a process has opened its stores, before it serves.</summary>
+    /// <summary>Called when a process has opened its stores, before it starts to serve.</summary>
     public Action<SimulatedMachine>? OnOpened { get; init; }
 
-    /// <summary>Versions that a defect keeps from being stored (<see cref="Defects.UnfinishedRegisters"/>).</summary>
+    /// <summary>
+    /// The versions of writes that an injected defect prevents from being stored
+    /// (<see cref="Defects.UnfinishedRegisters"/>).
+    /// </summary>
     public HashSet<Unsigned128> UnstoredWrites { get; } = [];
 
-    /// <summary>Null when work takes no time.</summary>
+    /// <summary>The CPU cost model, or null if processing takes no simulated time.</summary>
     public ProcessorCosts? Costs { get; init; }
 
-    /// <summary>The same on every node; null when the run goes without.</summary>
+    /// <summary>The secret that all nodes share, or null if the run uses none.</summary>
     public ClusterSecret? Secret { get; } = Settings.HasClusterSecret ? new ClusterSecret("the simulated cluster's secret") : null;
 
-    /// <summary>Where a node takes links of peers, as a host of the network.</summary>
+    /// <summary>Returns the simulated network address at which a node accepts peer connections.</summary>
     public static int PeerAddress(int node) => node < ClientAddressOffset ? node : HighPeerAddressOffset + node;
 
-    /// <summary>Where it takes clients: a host of its own, so that clients can be cut off from it alone.</summary>
+    /// <summary>
+    /// Returns the address at which a node accepts clients. It is separate from the peer address, so that a fault can
+    /// cut off clients without affecting peers.
+    /// </summary>
     public static int ClientAddress(int node) =>
         node + (node < ClientAddressOffset ? ClientAddressOffset : HighClientAddressOffset);
 

@@ -20,12 +20,16 @@ using Torc.Storage.Disk;
 namespace Torc.Simulator.Cluster;
 
 /// <summary>
-/// One run of one node's process: drives the shipped <see cref="TorcNode"/> as Server does, in virtual time. Everything scheduled
-/// here dies with the process, and waits while the machine is paused.
+/// A simulated node process, from start to exit. It drives the production <see cref="TorcNode"/> as Torc.Server does,
+/// but in virtual time. Each turn passes inputs to a shard or to the control plane, and then performs the effects that
+/// they wrote to an outbox. Scheduled work waits while the machine is paused, and is dropped when the process exits.
 /// </summary>
 internal sealed class NodeHost
 {
-    /// <summary>In runs with tiny pages, the process is above its memory limit for a part of each period.</summary>
+    /// <summary>
+    /// In runs that stress paged collections, the process acts as if it exceeded its memory limit for a part of each
+    /// period.
+    /// </summary>
     private const long BrakePeriodMicros = 1_700_000, BrakedMicros = 90_000;
 
     private const long LetGoMicrosMax = 2_000_000;
@@ -53,11 +57,16 @@ internal sealed class NodeHost
         _context = context;
         Random = machine.Random;
         _pages = Random.Fork($"pages {identity.Incarnation}");
-        Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, new SimulatedHost(this), context.Commands);
+        Node = new TorcNode(
+            identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node,
+            Protocols.Resp.RespLimits.Default, new SimulatedHost(this), context.Commands);
         Node.ShardLocks = new SimulatedShardLocks(Random, busyOneIn: 6);
         if (context.Settings.Paging.DropChance > 0)
             Node.MemoryBrake = _ => Now.MonotonicMicros % BrakePeriodMicros < BrakedMicros;
-        Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
+        Processor = context.Costs is { } costs
+            ? new SimulatedProcessor(costs, (micros, action) =>
+            context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action)))
+            : null;
         _links = new PeerLinks(this);
         _transmit = Transmit;
         _door = new ClientListener(this);
@@ -67,12 +76,15 @@ internal sealed class NodeHost
 
     public TorcNode Node { get; }
 
-    /// <summary>Null where work takes no time.</summary>
+    /// <summary>The simulated CPU, or null if processing takes no simulated time.</summary>
     public SimulatedProcessor? Processor { get; }
 
     public int Id => _machine.Id;
 
-    /// <summary>By a member of a cluster whose members never change every greeting is to be taken.</summary>
+    /// <summary>
+    /// Whether the node may legitimately refuse a peer's handshake. A member of a cluster with fixed membership must
+    /// accept every handshake.
+    /// </summary>
     public bool MayRefuse => _context.Settings.Changes.IsAny || _context.Settings.HasFailover
         || Node.View.Membership != MembershipState.Member
         || (Node.View.Map is { } map && (map.Removed.Count > 0 || map.Nodes.Count != _context.Formation.FirstNodes.Count));
@@ -95,7 +107,9 @@ internal sealed class NodeHost
         ? _machine.Clock.Now with { WallMs = ClusterContext.EpochWallMs }
         : _machine.Clock.Now;
 
-    /// <summary>Opens the stores and starts; null when a disk failed under it, or a store would not open.</summary>
+    /// <summary>
+    /// Creates the process and opens its stores. Returns null if a disk fails or a store is unreadable.
+    /// </summary>
     public static NodeHost? TryStart(SimulatedMachine machine, ClusterContext context, NodeIdentity identity, FormationSettings formation)
     {
         var host = new NodeHost(machine, context, identity, formation);
@@ -110,7 +124,7 @@ internal sealed class NodeHost
         return host;
     }
 
-    /// <summary>Begins to serve: links, clients, ticks.</summary>
+    /// <summary>Starts the peer links, the client listener and the periodic ticks.</summary>
     public void Serve()
     {
         ControlTurn((control, outbox) => control.Start(Now, outbox));
@@ -129,8 +143,13 @@ internal sealed class NodeHost
         After(Random.Between(0, TickMicros), Tick);
     }
 
-    /// <summary>Lets go of what it coordinates for others, as Server does, then closes its logs; nothing when it is about to already.</summary>
-    /// <param name="ended">Called when all logs are closed, or a disk has failed; not when the process was killed before.</param>
+    /// <summary>
+    /// Begins a graceful shutdown, as the server does: drains the requests that other nodes have forwarded, and then
+    /// closes the logs. Does nothing if a shutdown is already in progress.
+    /// </summary>
+    /// <param name="ended">
+    /// Called when all logs are closed or a disk has failed. Not called if the process is killed first.
+    /// </param>
     public void BeginStopping(Action ended)
     {
         if (_isStopping)
@@ -140,7 +159,7 @@ internal sealed class NodeHost
         LetGo(Now.MonotonicMicros + LetGoMicrosMax, 0, ended);
     }
 
-    /// <summary>The process is gone. What was sent is on its way, nothing else happens any more.</summary>
+    /// <summary>Terminates the process. Messages that it has already sent are still delivered.</summary>
     public void Stop()
     {
         IsRunning = false;
@@ -152,13 +171,16 @@ internal sealed class NodeHost
 
     public int ClientAddress(int node) => ClusterContext.ClientAddress(node);
 
-    /// <summary>One side of the opening of a link; <paramref name="target"/> is null when the peer connected.</summary>
+    /// <summary>
+    /// Creates this node's side of a link handshake. <paramref name="target"/> is null for an inbound connection.
+    /// </summary>
     public LinkHandshake MakeHandshake(LinkTarget? target)
     {
         LinkPolicy policy = Node.Control.Policy;
         PeerGreeting own = Node.Greet(policy, 1, new UInt128(Random.Next(), Random.Next()));
         if (_context.Defect == Defect.WipeUnnoticed)
-            own = own with { Runs = new LogRuns(new LogRun(own.Incarnation, long.MaxValue)) }; // that the peers would notice
+            // Fake the log position, which would otherwise reveal the wipe to the peers.
+            own = own with { Runs = new LogRuns(new LogRun(own.Incarnation, long.MaxValue)) };
         return new LinkHandshake(own, _context.Secret, target?.Node, policy, dialsAnyone: target is { Node: null });
     }
 
@@ -167,7 +189,9 @@ internal sealed class NodeHost
 
     public void AfterDiskWork(DiskWork work, Action action) => After(_machine.DrawDiskMicros(work), action);
 
-    /// <summary>Runs it now, when the machine wakes up and its processor has time, or never when the process is gone by then.</summary>
+    /// <summary>
+    /// Runs the action as soon as the machine is not paused and its CPU is free, unless the process has exited by then.
+    /// </summary>
     public void WhenAwake(Action action) => WhileRunning(Processor is { } processor ? () => processor.Run(() => RunUnlessGone(action)) : action);
 
     public void WhenRead(ConnectionEnd end, Action action)
@@ -184,7 +208,7 @@ internal sealed class NodeHost
             end.Send(bytes);
     }
 
-    /// <summary>Disk work that may fail for good: then the node stops itself.</summary>
+    /// <summary>Runs disk I/O. If the disk fails fatally, stops the node and returns false.</summary>
     public bool RunOnDisk(Action work)
     {
         try
@@ -207,6 +231,9 @@ internal sealed class NodeHost
         EndControlTurn(before, outbox);
     }
 
+    /// <summary>
+    /// Dispatches a frame's messages. From a guest (a non-member), only control messages are accepted.
+    /// </summary>
     public void OnFrame(ushort from, byte[] messages, bool isGuest)
     {
         if (_tampering is not null && !isGuest)
@@ -241,7 +268,9 @@ internal sealed class NodeHost
             _tampering.Execute(shard, request);
     }
 
-    /// <summary>Sometimes evicts a random part of a shard's clean nodes, between two turns.</summary>
+    /// <summary>
+    /// Occasionally evicts a random share of the unmodified tree nodes of paged collections from a shard's cache.
+    /// </summary>
     public void DropCleanNodes(NodeCache cache)
     {
         if (cache.Bytes == 0 || !_pages.Chance(_context.Settings.Paging.DropChance))
@@ -265,7 +294,10 @@ internal sealed class NodeHost
             Send(node, outbox.ImmediateFrames(node));
     }
 
-    /// <summary>Replies that wait for nothing here, to be delivered once the turn's other effects are on their way: a reply can bring the next turn.</summary>
+    /// <summary>
+    /// Delivers the replies that need not wait for the log. Call it after the turn's other effects, because a reply can
+    /// trigger the next turn.
+    /// </summary>
     public void Deliver(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> ready) => _door.Deliver(bytes, ready);
 
     public void SendGatedFrames(Outbox outbox)
@@ -299,7 +331,7 @@ internal sealed class NodeHost
             After(LookMicros, () => LetGo(deadlineMicros, quiet, ended));
             return;
         }
-        _shards.TrueForAll(static shard => shard.TryCloseClean()); // a disk that fails ends the process all the same
+        _shards.TrueForAll(static shard => shard.TryCloseClean()); // The process exits even if a disk fails.
         ended();
     }
 

@@ -8,21 +8,25 @@ using Torc.Simulator.Network;
 namespace Torc.Simulator.Cluster;
 
 /// <summary>
-/// The links of one node to its peers, as Server's: to whom the control plane wants, both sides run the shipped
-/// handshake, then frames flow. A newer link of a peer replaces an older one. A connection that fails is tried again.
+/// Manages a simulated node's links to its peers, as Torc.Server does. It dials the peers that the control plane
+/// selects, runs the production handshake, and then exchanges frames. A newer link to a peer replaces an older link,
+/// and failed connections are retried.
 /// </summary>
 internal sealed class PeerLinks(NodeHost host)
 {
     private const long RetryMsMin = 20;
     private const long RetryMsMax = 300;
     private readonly Dictionary<int, PeerLink> _established = [];
-    private readonly HashSet<LinkTarget> _dialled = []; // connected, connecting, or about to
+    private readonly HashSet<LinkTarget> _dialled = []; // connected, connecting or waiting to retry
     private readonly Dictionary<int, (PeerLink Link, bool IsOwn)> _newest = []; // by remote host
     private ImmutableArray<LinkTarget> _targets = [];
 
     public int Count => _established.Count;
 
-    /// <summary>Dials whom the control plane wants from now on. A link that is wanted no more stays until the control plane ends it.</summary>
+    /// <summary>
+    /// Updates the set of peers to connect to, and dials the new ones. A link that is no longer a target stays open
+    /// until the control plane closes it.
+    /// </summary>
     public void Follow(ImmutableArray<LinkTarget> targets)
     {
         if (targets == _targets)
@@ -44,7 +48,9 @@ internal sealed class PeerLinks(NodeHost host)
         }
     }
 
-    /// <summary>Frames for a peer; dropped when there is no link, as a broken one would have.</summary>
+    /// <summary>
+    /// Sends frames to a peer. Without a link they are dropped, as they would be on a broken connection.
+    /// </summary>
     public void Send(int peer, ReadOnlySpan<byte> frames)
     {
         if (_established.TryGetValue(peer, out PeerLink? link) && link.End is { IsOpen: true })
@@ -60,7 +66,10 @@ internal sealed class PeerLinks(NodeHost host)
         return link;
     }
 
-    /// <summary>On demand, both sides may dial at once. As in the server, the lower one keeps the first.</summary>
+    /// <summary>
+    /// Returns whether to keep a new connection. If links are opened on demand, both nodes may dial at the same time.
+    /// As in the server, the node with the lower address then keeps the first connection.
+    /// </summary>
     private bool TryAdmit(PeerLink link, ConnectionEnd end, bool isOwn)
     {
         if (!host.Node.View.UsesLinksOnDemand || end.Host > end.RemoteHost)
@@ -83,7 +92,10 @@ internal sealed class PeerLinks(NodeHost host)
         });
     }
 
-    /// <summary>An end that closed before this node woke up has its own notice, which dials again.</summary>
+    /// <summary>
+    /// Handles the result of dialing. A connection that closed while this node was paused is ignored, because its close
+    /// notification triggers the retry.
+    /// </summary>
     private void OnDialled(LinkTarget target, PeerLink link, ConnectionEnd? end)
     {
         if (end is { IsOpen: false })
@@ -102,7 +114,7 @@ internal sealed class PeerLinks(NodeHost host)
         if (!_targets.Contains(target))
             _dialled.Remove(target);
         else if (target.Node is { } node && _established.ContainsKey(node))
-            DialLater(target); // the peer dialled meanwhile
+            DialLater(target); // The peer has already connected to this node.
         else
             Dial(target);
     });
@@ -135,10 +147,13 @@ internal sealed class PeerLinks(NodeHost host)
     }
 }
 
-/// <summary>One connection to a peer: bytes to frames to messages.</summary>
+/// <summary>A connection to a peer. It runs the handshake, and then splits the received bytes into frames.</summary>
 internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? target) : IConnectionHandler
 {
-    /// <summary>As in Server: the end of a half-open connection that waits for the other's proof would wait for ever.</summary>
+    /// <summary>
+    /// The handshake timeout, as in the server. Without it, a half-open connection would wait forever for the peer to
+    /// authenticate.
+    /// </summary>
     private const long HandshakeMsMax = 2_000;
 
     private readonly ReceiveBuffer _received = new();
@@ -146,16 +161,20 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
     private readonly ushort _greetedAs = host.Node.Identity.Self.Id;
     private LinkTarget? _target = target;
 
-    /// <summary>Null until this side knows that the link is open.</summary>
+    /// <summary>The local end of the connection, or null until the connection is open.</summary>
     public ConnectionEnd? End { get; private set; }
 
-    /// <summary>Its id, or the number of a guest's link. Known once its greeting arrived; -1 before.</summary>
+    /// <summary>
+    /// The peer's node ID, or a temporary link number if the peer is a guest. It is -1 until the handshake completes.
+    /// </summary>
     public int Peer { get; set; } = -1;
 
-    /// <summary>The peer is no member: nothing that it sends is for the shards.</summary>
+    /// <summary>Whether the peer is not a cluster member. A guest's messages never reach the shards.</summary>
     public bool IsGuest { get; private set; }
 
-    /// <summary>Whom this side connected to, once: to be dialled again. Null when the peer connected.</summary>
+    /// <summary>
+    /// Returns the dialed target and clears it, so that it is redialed only once. Returns null for an inbound link.
+    /// </summary>
     public LinkTarget? TakeTarget()
     {
         LinkTarget? taken = _target;
@@ -213,8 +232,9 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
         _received.Skip(before - input.Length);
         if (outcome == LinkHandshakeOutcome.Refused && !_handshake.IsAboutLogs && !host.MayRefuse)
             throw new InvariantException($"a greeting was refused: {_handshake.Problem}");
-        Check.That(!_handshake.IsReplaced); // no data directory is run twice here
-        // A node that was given its id meanwhile is a guest to the other side for as long as this link stays. Server ends it when it stays silent.
+        Check.That(!_handshake.IsReplaced); // The simulator never runs two processes with the same data directory.
+        // If this node got its ID during the handshake, the peer would treat it as a guest for the life of the link, so
+        // close the link. The real server closes such a link when it stays silent.
         bool isOutdated = outcome == LinkHandshakeOutcome.Done && _greetedAs != host.Node.Identity.Self.Id;
         if (outcome == LinkHandshakeOutcome.Refused || isOutdated)
         {

@@ -9,9 +9,9 @@ using Torc.Storage.Disk;
 namespace Torc.Simulator.Cluster;
 
 /// <summary>
-/// What surrounds one shard: its disk work, which takes virtual time, and the effects that wait until its log is durable under <c>always</c>,
-/// written otherwise. Writes, syncs, maintenance and cold reads each run at the end of the time they take; a power loss or kill in between
-/// runs a part of them.
+/// Hosts one shard in the simulator. It runs the shard's disk I/O in virtual time, and holds back replies and messages
+/// until the log is synced (with durability <c>always</c>) or written. Each write, sync, maintenance task and disk read
+/// takes effect at the end of its simulated duration. A power loss or a kill before then leaves it partly done.
 /// </summary>
 internal sealed class ShardHost
 {
@@ -22,7 +22,7 @@ internal sealed class ShardHost
     private FlushGroup? _write;
     private FlushGroup? _sync;
     private MaintenanceTask? _maintenance;
-    private bool _maintenanceRan; // its disk work; turns go on before it is ended
+    private bool _maintenanceRan; // The task's I/O is done, but the shard may run before EndMaintenance is called.
 
     public ShardHost(NodeHost host, Shard shard, CrashableDisk disk, GateMode mode, GateDefect defect)
     {
@@ -41,7 +41,10 @@ internal sealed class ShardHost
 
     public Shard Shard { get; }
 
-    /// <summary>One turn: inputs in <paramref name="inputs"/>, then its effects.</summary>
+    /// <summary>
+    /// Runs one turn: passes <paramref name="inputs"/> to the shard, and then performs the effects that the shard wrote
+    /// to its outbox.
+    /// </summary>
     public void Turn(Action<Shard> inputs)
     {
         Outbox outbox = _host.RentOutbox();
@@ -52,7 +55,8 @@ internal sealed class ShardHost
         _host.Report(outbox.Events);
         _host.SendImmediate(outbox);
         SessionReply[] ready = [.. outbox.ReadyReplies, .. TakeEarly(outbox)];
-        byte[] bytesOfReady = ready.Length > 0 ? outbox.ReplyBytes.Written.ToArray() : []; // the outbox is used again before they are delivered
+        // Copy the bytes, because the outbox is reused before the replies are delivered.
+        byte[] bytesOfReady = ready.Length > 0 ? outbox.ReplyBytes.Written.ToArray() : [];
         foreach (ColdRead read in outbox.ColdReads)
             Start(read);
         if (outbox.WakeMicros is { } micros)
@@ -62,7 +66,7 @@ internal sealed class ShardHost
         _host.Deliver(bytesOfReady, ready);
     }
 
-    /// <summary>Starts background work when there is some; called on ticks.</summary>
+    /// <summary>Starts the store's next maintenance task, if there is one. Called on each tick.</summary>
     public void StartMaintenance()
     {
         if (_maintenance is not null || Shard.Store.BeginMaintenance(_host.Now) is not { } task)
@@ -100,11 +104,12 @@ internal sealed class ShardHost
         }
     }
 
-    /// <summary>At start: makes durable what opening the shard appended, before it serves.</summary>
+    /// <summary>Flushes the records that were appended while the shard opened, before it starts to serve.</summary>
     public bool FlushAtStart() => TryRun(Shard.Store.BeginFlush(_host.Now));
 
     /// <summary>
-    /// Ends the disk work under way and marks the log as cleanly stopped; what waits for the log is dropped, as links and connections are. False when a disk failed.
+    /// Finishes the pending disk I/O and writes the clean-shutdown marker. Replies that wait for the log are dropped,
+    /// along with their connections. Returns false if the disk fails.
     /// </summary>
     public bool TryCloseClean()
     {
@@ -124,7 +129,7 @@ internal sealed class ShardHost
             _write = null;
             _sync = null;
             closed = Shard.Store.CloseClean();
-            // The log has no room for the mark before another segment is prepared.
+            // The log has no room for the marker until maintenance has prepared another segment.
             if (closed == PutOutcome.Stalled && Shard.Store.BeginMaintenance(_host.Now) is { } task)
             {
                 if (!_host.RunOnDisk(() => task.Run(_disk)))
@@ -137,7 +142,7 @@ internal sealed class ShardHost
         return true;
     }
 
-    /// <summary>The machine or process stops: a random part of the disk calls under way still happens.</summary>
+    /// <summary>Simulates a crash during I/O, by running only the first few disk calls of each pending task.</summary>
     public void RunPartOfDiskWork(SeededRandom random)
     {
         if (_write is { } write)
@@ -186,7 +191,7 @@ internal sealed class ShardHost
         }
         catch (Exception end) when (end is WorkCutShortException or DiskFailedException)
         {
-            // The machine stops with its work half done, or with a disk that failed first: the same to whoever comes after.
+            // The work stays half done. For recovery, it does not matter whether the crash or a disk failure ended it.
         }
         finally
         {
@@ -209,7 +214,10 @@ internal sealed class ShardHost
             read.Run(_disk);
     }
 
-    /// <summary>What a defect does not hold back: frames leave here, replies are the caller's to deliver.</summary>
+    /// <summary>
+    /// Injects the gate defect, if any: sends frames without waiting for the log, or returns read replies for the
+    /// caller to deliver early.
+    /// </summary>
     private SessionReply[] TakeEarly(Outbox outbox)
     {
         if (_defect == GateDefect.FramesDoNotWait)
@@ -278,7 +286,7 @@ internal enum GateDefect
     ReadsDoNotWait,
 }
 
-/// <summary>What a disk is asked to do, for how long it takes.</summary>
+/// <summary>The kind of a disk operation, which determines its simulated duration.</summary>
 internal enum DiskWork
 {
     Read,

@@ -4,7 +4,9 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Simulator.Cluster;
 
-/// <summary>A process that has nothing to tell: the simulator checks data, not INFO.</summary>
+/// <summary>
+/// A stub host that reports fixed statistics, because the simulator checks data, not the output of INFO.
+/// </summary>
 internal sealed class SimulatedHost(NodeHost host) : INodeHost
 {
     public ProcessDescription Process { get; } = new("simulated", 1, 6379, 0, 0, 0, 1, 0, 0, "simulated", "", "torc");
@@ -29,7 +31,10 @@ internal sealed class SimulatedHost(NodeHost host) : INodeHost
 
     public bool Kill(long clientId) => false;
 
-    /// <summary>Above the numbers of the operator, who asks the control plane itself.</summary>
+    /// <summary>
+    /// The number of the last topology change request. It starts high to avoid the numbers of the simulated operator,
+    /// which calls the control plane directly.
+    /// </summary>
     public long LastChangeRequested { get; private set; } = 1L << 32;
 
     public long RequestChange(OperatorRequest wish)

@@ -14,12 +14,13 @@ using Torc.Storage.Copying;
 
 namespace Torc.Simulator.Cluster;
 
-/// <summary>A copy of a machine's data directory; to be put back once.</summary>
+/// <summary>A snapshot of a machine's data directory. It can be restored only once.</summary>
 internal sealed record DataCopy(IReadOnlyList<CrashableDisk> Disks, ClusterMap? Map);
 
 /// <summary>
-/// A machine with disks, clocks and at most one running process. What its data directory says of the node (birth, starts, map) is kept
-/// here as durable values; Server writes and syncs them before use.
+/// A simulated machine with disks, clocks and at most one running process. The data directory's metadata (its ID, start
+/// count and cluster map) is kept in fields that survive crashes, because the real server syncs this metadata before
+/// using it.
 /// </summary>
 internal sealed class SimulatedMachine
 {
@@ -53,10 +54,12 @@ internal sealed class SimulatedMachine
 
     public NodeClock Clock { get; }
 
-    /// <summary>The part of its clock's error that is to harm nothing: see <see cref="RunSettings.WrongClocksMs"/>.</summary>
+    /// <summary>
+    /// A deliberate clock offset that the cluster must tolerate (see <see cref="RunSettings.WrongClocksMs"/>).
+    /// </summary>
     public long KnownClockErrorMs { get; private set; }
 
-    /// <summary>Sets the wall clock right.</summary>
+    /// <summary>Resets the wall clock to the correct time.</summary>
     public void CorrectClock()
     {
         Clock.Correct();
@@ -76,22 +79,22 @@ internal sealed class SimulatedMachine
     /// <summary>The running process; null while the machine is down or starting.</summary>
     public NodeHost? Host { get; private set; }
 
-    /// <summary>The sum over its processes that have ended.</summary>
+    /// <summary>The total paging statistics of the machine's processes that have exited.</summary>
     public PagingCoverage Paging { get; private set; } = new();
 
-    /// <summary>What the process that runs, or ran last, was told.</summary>
+    /// <summary>The highest cluster level (feature version) that the current or last process supports.</summary>
     public byte LevelMax { get; private set; } = ClusterLevel.Newest;
 
-    /// <summary>Of its data directory: another one after a wipe.</summary>
+    /// <summary>The random ID of the data directory. A wipe changes it.</summary>
     public ulong Birth => _birth;
 
-    /// <summary>It was started once. A spare machine is not there for anybody.</summary>
+    /// <summary>Whether the machine has been put into service. Until then it is an unused spare.</summary>
     public bool IsInstalled { get; private set; }
 
-    /// <summary>It was given up, and does not run.</summary>
+    /// <summary>Whether the machine has been taken out of service.</summary>
     public bool IsRetired { get; private set; }
 
-    /// <summary>Its data directory never held a map, or was lost.</summary>
+    /// <summary>Whether the data directory has no cluster map, because it is new or was wiped.</summary>
     public bool IsBlank => PersistedMap is null;
 
     public static NodeInfo Describe(int id, int dataCentres, ulong birth) => new(
@@ -103,7 +106,8 @@ internal sealed class SimulatedMachine
     public static string AddressOf(int id) => $"10.0.0.{id.ToString(CultureInfo.InvariantCulture)}:7379";
 
     /// <summary>The inverse of <see cref="AddressOf"/>.</summary>
-    public static int IdOf(string address) => int.Parse(address.AsSpan("10.0.0.".Length, address.IndexOf(':') - "10.0.0.".Length), CultureInfo.InvariantCulture);
+    public static int IdOf(string address) => int.Parse(
+        address.AsSpan("10.0.0.".Length, address.IndexOf(':') - "10.0.0.".Length), CultureInfo.InvariantCulture);
 
     public void Install()
     {
@@ -111,21 +115,25 @@ internal sealed class SimulatedMachine
         Start();
     }
 
-    /// <summary>Killed, paused or not, and out of service for good, or until <see cref="Return"/>.</summary>
+    /// <summary>
+    /// Kills the process, even if it is paused, and takes the machine out of service until <see cref="Return"/>.
+    /// </summary>
     public void Retire()
     {
         Kill();
         IsRetired = true;
     }
 
-    /// <summary>Back in service, with the disks that it had.</summary>
+    /// <summary>Puts a retired machine back into service with its old disks.</summary>
     public void Return()
     {
         IsRetired = false;
         Start();
     }
 
-    /// <summary>Boots after a while; nothing when it is running or booting, spare or retired.</summary>
+    /// <summary>
+    /// Starts the process after a random delay. Does nothing if the machine is running, starting, spare or retired.
+    /// </summary>
     public void Start()
     {
         if (Host is not null || !IsInstalled || IsRetired)
@@ -138,7 +146,7 @@ internal sealed class SimulatedMachine
         }));
     }
 
-    /// <summary>The process is killed; the page cache stays.</summary>
+    /// <summary>Kills the process. Unsynced writes survive in the operating system's page cache.</summary>
     public void Kill()
     {
         if (Host is { } host)
@@ -146,8 +154,10 @@ internal sealed class SimulatedMachine
         Exit();
     }
 
-    /// <summary>The process is asked to end; nothing when there is none. It may be killed before it has ended.</summary>
-    /// <param name="ended">Called when it has.</param>
+    /// <summary>
+    /// Begins a graceful shutdown of the process, if there is one. The process may still be killed before it exits.
+    /// </summary>
+    /// <param name="ended">Called when the shutdown has finished.</param>
     public void BeginStopping(Action ended) => Host?.BeginStopping(() =>
     {
         Exit();
@@ -167,21 +177,26 @@ internal sealed class SimulatedMachine
         _isPaused = false;
     }
 
-    /// <summary>The machine comes back with empty disks.</summary>
+    /// <summary>Powers the machine off and replaces its disks with empty ones.</summary>
     public void Wipe()
     {
         LosePower(new CrashOptions { Mode = CrashMode.DropUnsynced });
         MakeDataDirectory();
     }
 
-    /// <summary>What is on its disks now, as who copies files sees it. Nothing may run.</summary>
+    /// <summary>
+    /// Copies the data directory, including unsynced writes, as a file copy would. The process must not be running.
+    /// </summary>
     public DataCopy CopyData()
     {
         Check.That(Host is null);
         return new DataCopy([.. Disks.Select(disk => disk.CrashClone(Random, new CrashOptions { Mode = CrashMode.KeepAll }))], PersistedMap);
     }
 
-    /// <summary>Its data directory becomes as it was when it was copied; the seeds of its incarnations are still drawn anew.</summary>
+    /// <summary>
+    /// Rolls the data directory back to a snapshot. The start count is not rolled back, so later processes still get
+    /// new incarnation numbers.
+    /// </summary>
     public void PutBack(DataCopy copy)
     {
         Check.That(Host is null);
@@ -195,7 +210,9 @@ internal sealed class SimulatedMachine
         Exit();
     }
 
-    /// <summary>Nothing runs, but clocks go on, disks keep their state and bytes that arrive wait.</summary>
+    /// <summary>
+    /// Freezes the process. Clocks keep running, disks keep their state, and incoming data is queued.
+    /// </summary>
     public void Pause() => _isPaused = true;
 
     public void Resume()
@@ -212,7 +229,7 @@ internal sealed class SimulatedMachine
             action();
     }
 
-    /// <summary>What every disk operation takes longer than it should.</summary>
+    /// <summary>Extra latency that is added to every disk operation.</summary>
     public long ExtraDiskMicros { get; set; }
 
     public long DrawDiskMicros(DiskWork work)
@@ -261,11 +278,14 @@ internal sealed class SimulatedMachine
         }
         catch (CopyRefusedException refusal)
         {
-            Check.That(refusal.IsDamage); // the node keeps its shards, as a real one does
+            Check.That(refusal.IsDamage); // After corruption, the node keeps its old shards, as a real node does.
         }
     }
 
-    /// <summary>As Server finds it: by birth in the map of an earlier run, else the place among the first nodes, else none.</summary>
+    /// <summary>
+    /// Finds the node's ID as the server does: from the persisted cluster map, or else from the node's position among
+    /// the initial nodes. A joining node has no ID yet.
+    /// </summary>
     private ushort FindNodeId()
     {
         ushort fallback = _context.FormationOf(this).FirstNodes.Count > 0 ? (ushort)Id : NodeInfo.NoId;
@@ -276,7 +296,8 @@ internal sealed class SimulatedMachine
             if (removed.Birth == _birth)
                 return removed.Id;
         }
-        NodeInfo? listed = PersistedMap?.Nodes.FirstOrDefault(node => node.Birth == _birth) ?? PersistedMap?.Nodes.FirstOrDefault(node => node.PeerAddress == AddressOf(Id));
+        NodeInfo? listed = PersistedMap?.Nodes.FirstOrDefault(node => node.Birth == _birth)
+            ?? PersistedMap?.Nodes.FirstOrDefault(node => node.PeerAddress == AddressOf(Id));
         return listed?.Id ?? fallback;
     }
 
@@ -316,6 +337,7 @@ internal sealed class SimulatedMachine
         _starts = 0;
         PersistedMap = null;
         SavedVote = null;
-        Disks = Enumerable.Range(0, _context.Settings.ShardsOf(Id)).Select(_ => new CrashableDisk { SyncsAreLies = _context.Defect == Defect.LyingDisk }).ToArray();
+        Disks = Enumerable.Range(0, _context.Settings.ShardsOf(Id))
+            .Select(_ => new CrashableDisk { SyncsAreLies = _context.Defect == Defect.LyingDisk }).ToArray();
     }
 }

@@ -6,7 +6,9 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Counts;
 
-/// <summary>Adds to numbers at the level of its node's data centre, and moves their deadlines now and then.</summary>
+/// <summary>
+/// A client that increments shared counters at LOCAL_QUORUM, and occasionally sets or removes their TTLs.
+/// </summary>
 internal sealed class CountClient(CallerContext context, CountWorkload workload, Tally[] tallies, int index, SeededRandom random, Func<int, bool> isDropped)
 {
     private const long PatienceMicros = 8_000_000;

@@ -7,7 +7,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Counts;
 
-/// <summary>All clients of a run that count, and invariant 15: each increment that was acknowledged in a data centre counts once.</summary>
+/// <summary>
+/// Runs the clients that increment counters, and checks invariant 15: each increment that was acknowledged at a local
+/// consistency level is counted exactly once.
+/// </summary>
 internal sealed class CountClients
 {
     private const int Invariant = 15, Reader = 499;
@@ -26,7 +29,7 @@ internal sealed class CountClients
             _clients.Add(new CountClient(context, workload, _tallies, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
     }
 
-    /// <summary>Nobody counts any more.</summary>
+    /// <summary>Whether no client has a command in flight.</summary>
     public bool IsQuiet => _clients.TrueForAll(static client => !client.IsBusy);
 
     public bool IsRead => _clients.Count == 0 || Array.TrueForAll(_tallies, static tally => tally.Found is not null);
@@ -37,7 +40,9 @@ internal sealed class CountClients
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
-    /// <summary>After the run, with all nodes well and all clients quiet.</summary>
+    /// <summary>
+    /// Reads the final value of each counter. Call it once all nodes are healthy and all clients are idle.
+    /// </summary>
     public void Read()
     {
         if (IsRead)
@@ -46,14 +51,16 @@ internal sealed class CountClients
         _reader.Connect(PatienceMicros, () => _reader.Call([["GET", tally.Key]], PatienceMicros, replies =>
         {
             if (replies is null || replies[0].IsError)
-                _reader.Leave(); // the node may be no member any more
+                _reader.Leave(); // The node may have left the cluster.
             else
                 tally.Found = replies[0].IsNull ? 0 : long.Parse(replies[0].Text, CultureInfo.InvariantCulture);
             _reader.After(tally.Found is null ? RetryMicros : 1, Read);
         }));
     }
 
-    /// <param name="mayHaveLost">Some node has lost data: it may have had what no other one had yet.</param>
+    /// <param name="mayHaveLost">
+    /// Whether any node has lost data, which may include increments that were not yet replicated.
+    /// </param>
     public IEnumerable<Violation> Check(bool mayHaveLost) => _tallies
         .Where(tally => tally.Found is { } found && (found > tally.Sent || (found < tally.Acknowledged && !mayHaveLost)))
         .Select(static tally => new Violation(Invariant, tally.ToString(), tally.Key));

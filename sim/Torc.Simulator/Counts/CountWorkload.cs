@@ -2,14 +2,14 @@ using Torc.Base;
 
 namespace Torc.Simulator.Counts;
 
-/// <summary>What clients do that count the same numbers in several data centres.</summary>
+/// <summary>The settings of the clients that increment the same counters in several data centers.</summary>
 public sealed record CountWorkload
 {
     public static CountWorkload None { get; } = new() { Clients = 0 };
 
     public int Clients { get; init; } = 4;
 
-    /// <summary>That they share.</summary>
+    /// <summary>The number of counters that the clients share.</summary>
     public int Numbers { get; init; } = 2;
 
     /// <summary>Mean pause of a client between two commands, in microseconds.</summary>

@@ -1,16 +1,16 @@
 namespace Torc.Simulator.Counts;
 
-/// <summary>What clients know of a number.</summary>
+/// <summary>The clients' totals for one counter, which bound its final value.</summary>
 internal sealed class Tally(string key)
 {
     public string Key => key;
 
-    /// <summary>Increments that were not refused.</summary>
+    /// <summary>The sum of the increments that were sent and not refused.</summary>
     public long Sent { get; set; }
 
     public long Acknowledged { get; set; }
 
-    /// <summary>What it is in the end; null: it was not read.</summary>
+    /// <summary>The counter's final value, or null until it has been read.</summary>
     public long? Found { get; set; }
 
     public override string ToString() => $"{key} is {Found}: {Acknowledged} were acknowledged, and {Sent} sent";

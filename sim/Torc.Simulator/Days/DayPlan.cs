@@ -6,17 +6,23 @@ using Torc.Simulator.Runs;
 namespace Torc.Simulator.Days;
 
 /// <summary>
-/// A day whose load rises tenfold from midnight to noon and falls again. Processors are far slower than real ones, so that few requests load them, and what a node
-/// waits for is longer in step. Clients go to a key's first replica.
+/// The settings of a simulated day for the autoscaler, in which the load rises tenfold from midnight to noon and then
+/// falls again. CPUs are far slower than real ones, so that a few requests saturate them, and timeouts are lengthened
+/// to match. Clients send each request to the key's first replica.
 /// </summary>
 public sealed record DayPlan
 {
     public const int Rise = 10;
 
-    /// <summary>24 hours. The controller is told the goal and an upper bound, and keeps its other defaults.</summary>
+    /// <summary>
+    /// A day of 24 hours. The autoscaler gets the latency goal and a maximum size, and otherwise uses its defaults.
+    /// </summary>
     public static DayPlan Whole { get; } = new();
 
-    /// <summary>In few requests. Its load changes about as fast as a node joins, so its peak is lower and its goal wider.</summary>
+    /// <summary>
+    /// A compressed day that needs few requests. Its load changes about as fast as a node can join, so relative to its
+    /// CPU speed, it has a lower peak and a looser latency goal.
+    /// </summary>
     public static DayPlan Short { get; } = new()
     {
         Seconds = 120,
@@ -36,39 +42,44 @@ public sealed record DayPlan
 
     public int Seconds { get; init; } = 86_400;
 
-    /// <summary>The goal is to be met in each of so many equal parts of the day.</summary>
+    /// <summary>The number of equal periods in the day. The latency goal must be met in each.</summary>
     public int Parts { get; init; } = 24;
 
-    /// <summary>So many times slower than the measured <see cref="ProcessorCosts"/>.</summary>
+    /// <summary>The factor by which CPUs are slower than the measured <see cref="ProcessorCosts"/>.</summary>
     public int Slower { get; init; } = 1_000;
 
-    /// <summary>So many times rarer are heartbeats and ticks, and longer all timeouts.</summary>
+    /// <summary>The factor by which heartbeat intervals, tick intervals and timeouts are lengthened.</summary>
     public int Patience { get; init; } = 10;
 
     public double PeakPerSecond { get; init; } = 190;
 
-    /// <summary>For p99 as clients see it. Three idle nodes take a quarter of the default.</summary>
+    /// <summary>
+    /// The goal for the p99 latency that clients see. The default is four times the latency of three idle nodes.
+    /// </summary>
     public int GoalMs { get; init; } = 300;
 
     public int CoolDownSeconds { get; init; } = new ScalingPolicy().CoolDownSeconds;
 
-    /// <summary>From an order until its machines start.</summary>
+    /// <summary>The delay between the autoscaler's request for machines and their start.</summary>
     public int SupplySeconds { get; init; } = 60;
 
-    /// <summary>One at a random moment of each of so many equal parts of the day; every other one hits the controller.</summary>
+    /// <summary>
+    /// The number of node kills. The day is divided evenly, with one kill at a random time in each interval. Every
+    /// second kill hits the node that runs the autoscaler.
+    /// </summary>
     public int Kills { get; init; } = 12;
 
-    /// <summary>Until a killed node is started again.</summary>
+    /// <summary>How long a killed node stays down.</summary>
     public int DownSeconds { get; init; } = 30;
 
-    /// <summary>For each p99 that the <see cref="PerfectForecast"/> measures.</summary>
+    /// <summary>The number of requests in each latency measurement of the <see cref="PerfectForecast"/>.</summary>
     public int TrialRequests { get; init; } = 5_000;
 
     internal ProcessorCosts Costs => new ProcessorCosts().Times(Slower);
 
     internal static LoadShape Shape { get; } = new() { Keys = 1_000, WriteShare = 0.08, IncrementShare = 0.02, GoesToOwner = true };
 
-    /// <summary>Requests a second.</summary>
+    /// <summary>Returns the requests per second at a time of the day.</summary>
     public double RateAt(double second) => PeakPerSecond / Rise * (1 + (Rise - 1) * (1 - Math.Cos(2 * Math.PI * second / Seconds)) / 2);
 
     internal RunSettings SettingsOf(int nodes)

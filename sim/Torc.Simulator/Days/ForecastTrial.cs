@@ -3,10 +3,14 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Simulator.Days;
 
-/// <summary>Offers one rate after another to a cluster, to find the rate at which it misses a p99 latency.</summary>
+/// <summary>
+/// Loads a cluster at different request rates, to find the rate at which it exceeds a p99 latency goal.
+/// </summary>
 internal sealed class ForecastTrial
 {
-    /// <summary>A rate is first offered for this fraction of a trial, so that the previous backlog is gone.</summary>
+    /// <summary>
+    /// The warm-up at each rate lasts a trial's duration divided by this, so that the previous backlog drains.
+    /// </summary>
     private const int WarmUpDivisor = 5;
 
     private readonly LoadedCluster _cluster;

@@ -5,9 +5,9 @@ using Torc.Simulator.Runs;
 namespace Torc.Simulator.Days;
 
 /// <summary>
-/// The nodes of somebody who knows the load, and gets and drops nodes at once and for nothing: at each moment the fewest that meet the goal. What so many nodes carry
-/// is measured on clusters of that size, in which nobody dies and nothing moves. Measurement errors count in favor of
-/// the forecast.
+/// The ideal that the autoscaler is compared with. It knows the load in advance, and adds and removes nodes instantly
+/// and at no cost, so it always has the fewest nodes that meet the latency goal. The capacity of each cluster size is
+/// measured without failures or partition moves, and is rounded up, in favor of the forecast.
 /// </summary>
 internal sealed class PerfectForecast
 {
@@ -28,12 +28,15 @@ internal sealed class PerfectForecast
         }
     }
 
-    /// <summary>Requests a second, by number of nodes.</summary>
+    /// <summary>The maximum requests per second for each number of nodes.</summary>
     public IReadOnlyDictionary<int, double> Carried => _carried;
 
     public int NodesAt(double second) => _carried.First(size => size.Value >= _plan.RateAt(second)).Key;
 
-    /// <summary>The lowest rate above <paramref name="least"/>, which one node less carries, at which the goal was seen to be missed.</summary>
+    /// <summary>
+    /// Returns the lowest tested rate at which a cluster of this size missed the goal. The search starts at
+    /// <paramref name="least"/>, the capacity with one node fewer.
+    /// </summary>
     private double Measure(int nodes, double least)
     {
         RunSettings settings = _plan.SettingsOf(nodes);

@@ -8,7 +8,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Days;
 
-/// <summary>A <see cref="LoadedCluster"/> whose nodes measure their load, and whose controller can have machines started and retired.</summary>
+/// <summary>
+/// A <see cref="LoadedCluster"/> with autoscaling. Its nodes measure their load, and this class acts as the provisioner
+/// that starts and retires machines.
+/// </summary>
 internal sealed class ScaledCluster : IProvisioner, IDisposable
 {
     private const long AnswerMicrosMax = 120_000_000;
@@ -25,13 +28,16 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
 
     public string Name => "simulated";
 
-    /// <summary>From an order until its machines start.</summary>
+    /// <summary>The delay between the autoscaler's request for machines and their start.</summary>
     public long SupplyMicros { get; init; }
 
-    /// <summary>By the newest map.</summary>
+    /// <summary>The autoscaler's state in the newest cluster map.</summary>
     public ScalingState State => ScalingState.Of(Cluster.Map);
 
-    /// <summary>Sends TORC.AUTOSCALE with these words to the last member that runs, and lets time pass until it is answered.</summary>
+    /// <summary>
+    /// Sends TORC.AUTOSCALE with these arguments to the last running member, and runs the simulation until the reply
+    /// arrives.
+    /// </summary>
     public RespValue Autoscale(params string[] words) => Call(["TORC.AUTOSCALE", .. words]);
 
     public RespValue Call(params string[] command)

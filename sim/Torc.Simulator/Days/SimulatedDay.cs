@@ -5,7 +5,10 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Simulator.Days;
 
-/// <summary>An operator switches the shipped controller on and goes home. Load comes and goes by a <see cref="DayPlan"/>, and nodes are killed.</summary>
+/// <summary>
+/// Runs the production autoscaler unattended for a simulated day, while the load follows a <see cref="DayPlan"/> and
+/// nodes are killed.
+/// </summary>
 public sealed class SimulatedDay
 {
     private const long MicrosPerSecond = 1_000_000;
@@ -19,11 +22,15 @@ public sealed class SimulatedDay
     private readonly List<string> _notes = [];
     private ScalingNote? _lastNote;
 
-    private SimulatedDay(DayPlan plan, ScaledCluster scaled) => (_plan, _scaled, _cluster, _random) = (plan, scaled, scaled.Cluster, scaled.Cluster.Random.Fork("kills"));
+    private SimulatedDay(DayPlan plan, ScaledCluster scaled) =>
+        (_plan, _scaled, _cluster, _random) = (plan, scaled, scaled.Cluster, scaled.Cluster.Random.Fork("kills"));
 
     public static DayResult Run(DayPlan plan)
     {
-        using var scaled = new ScaledCluster(plan.SettingsOf(LoadedCluster.Calm.ReplicationFactor), plan.Costs, plan.Seed) { SupplyMicros = plan.SupplySeconds * MicrosPerSecond };
+        using var scaled = new ScaledCluster(plan.SettingsOf(LoadedCluster.Calm.ReplicationFactor), plan.Costs, plan.Seed)
+        {
+            SupplyMicros = plan.SupplySeconds * MicrosPerSecond
+        };
         string[][] policy = [["GOAL", $"{plan.GoalMs}"], ["COOL-DOWN", $"{plan.CoolDownSeconds}"], ["BOUNDS", "1", $"{NodesMax}"], ["ON"]];
         foreach (string[] words in policy)
             Check.That(!scaled.Autoscale(words).IsError);
@@ -50,7 +57,9 @@ public sealed class SimulatedDay
                 Look(second);
             }
             LoadTally tally = clients.TakeTally();
-            parts.Add(new DayPart((double)tally.LatencyMicros.Count / length, tally.P99Micros, tally.Failed, nodes / length, seconds.Average(second => forecast.NodesAt(second))));
+            parts.Add(new DayPart(
+                (double)tally.LatencyMicros.Count / length, tally.P99Micros, tally.Failed, nodes / length,
+                seconds.Average(second => forecast.NodesAt(second))));
         }
         return new DayResult(_plan, parts, _sizes, _notes, clients.StopAndCheck()) { Carried = forecast.Carried };
     }
@@ -58,7 +67,9 @@ public sealed class SimulatedDay
     private void Kill(int second, bool hitsController)
     {
         SimulatedMachine[] members = [.. _cluster.Machines.Members];
-        SimulatedMachine victim = hitsController && _cluster.Map.NodeOf(_scaled.State.Controller) is { } controller ? _cluster.Machines.Of(controller) : members[_random.Below(members.Length)];
+        SimulatedMachine victim = hitsController && _cluster.Map.NodeOf(_scaled.State.Controller) is { } controller
+            ? _cluster.Machines.Of(controller)
+            : members[_random.Below(members.Length)];
         _notes.Add($"{second,6}  node {_cluster.Machines.NodeOf(victim)!.Id} is killed");
         victim.Kill();
         _cluster.Queue.After(_plan.DownSeconds * MicrosPerSecond, ClusterContext.Label(victim.Id), victim.Start);

@@ -7,10 +7,13 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Coordinators whose reply to a hold always says that a quorum has the row.</summary>
+/// <summary>
+/// Injects a defect: when a transaction holds (reserves) a key at its coordinator, the reply always claims that a
+/// quorum of replicas agreed on the key's row.
+/// </summary>
 internal sealed class AgreedHolds : FrameTampering
 {
-    /// <summary>The position of that flag in the reply (<see cref="LockCommands.Lock"/>).</summary>
+    /// <summary>The index of the "replicas agreed" flag in the reply to <see cref="LockCommands.Lock"/>.</summary>
     private const int AgreedAt = 7;
 
     private readonly HashSet<(ushort Partition, ulong Operation)> _holds = [];

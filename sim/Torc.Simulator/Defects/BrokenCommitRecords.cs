@@ -9,7 +9,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Proposers and acceptors that break one rule of commit records.</summary>
+/// <summary>
+/// Injects defects into the proposers and acceptors of commit records, the Paxos registers that decide whether a write
+/// batch commits.
+/// </summary>
 internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
 {
     private readonly List<(ushort Node, VoteMessage Vote)> _votes = [];
@@ -79,7 +82,8 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
     }
 
     /// <summary>
-    /// Tells a coordinator that every voter has applied its part, which counts as soon as it commits.
+    /// Sends the coordinator false confirmations that every voter has applied its part of the batch. They take effect
+    /// as soon as the batch commits.
     /// </summary>
     private void ConfirmEarly(Shard shard)
     {

@@ -5,7 +5,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Peers that accept a commit with their vote, although they and the coordinator are not a quorum.</summary>
+/// <summary>
+/// Injects a defect: a replica accepts a write batch's commit together with its prepare vote, in cases where it and the
+/// coordinator do not form a quorum.
+/// </summary>
 internal sealed class BrokenEarlyCommits(Defect defect) : FrameTampering
 {
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)

@@ -10,7 +10,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Origins, homes and replicas that break one of the rules by which an envelope runs at most once.</summary>
+/// <summary>
+/// Injects defects into the rules that make an envelope run at most once. An envelope is a message that forwards
+/// transactions to their home, the shard that runs all transactions on a set of busy keys.
+/// </summary>
 internal sealed class BrokenEnvelopes(Defect defect) : FrameTampering
 {
     private static readonly Version Newest = new(ulong.MaxValue, 0);

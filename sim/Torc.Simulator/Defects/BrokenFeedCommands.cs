@@ -12,7 +12,7 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Command tables in which one step of a change feed is wrong.</summary>
+/// <summary>Injects change feed defects by building a command table in which one command is wrong.</summary>
 internal static class BrokenFeedCommands
 {
     public static CommandTable CreateTable(Defect defect)
@@ -68,7 +68,9 @@ internal static class BrokenFeedCommands
         return changed.Written.ToArray();
     }
 
-    /// <summary>Trims the short feed as XTRIM does, which leaves no trace of the removed entries.</summary>
+    /// <summary>
+    /// Trims the workload's short-retention feed with a plain XTRIM, which does not record that entries were removed.
+    /// </summary>
     private static void Trim(CommandSpec trim, CommandSpec xtrim, ref WriteContext context)
     {
         byte[] key = FeedKeys.StreamKey(FeedWorkload.ShortFeed, 0);

@@ -10,10 +10,13 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas and relays that break a rule of change feeds.</summary>
+/// <summary>
+/// Injects change feed defects into peer messages. A write appends its feed entry to an outbox row, and replicas report
+/// that row to a relay, which moves the entries to the feed's stream.
+/// </summary>
 internal sealed class BrokenFeedMessages(Defect defect) : FrameTampering
 {
-    /// <summary>A report of an older version must be a repetition.</summary>
+    /// <summary>An outbox report whose version is older than this is treated as a repeated report.</summary>
     private const long FirstReportMsMax = 300;
 
     private static readonly Version Newest = new(ulong.MaxValue, 0);

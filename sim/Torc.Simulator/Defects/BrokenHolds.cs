@@ -5,7 +5,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Nodes that answer one kind of request about a hold with OK, instead of sending it.</summary>
+/// <summary>
+/// Injects a defect into holds, with which a transaction reserves a key at its coordinator: the request to extend or to
+/// release a hold is answered with OK and never executed.
+/// </summary>
 internal sealed class BrokenHolds(Defect defect) : FrameTampering
 {
     public override void Execute(Shard shard, Request request)

@@ -7,23 +7,30 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Coordinators that hold keys for units and for clients that wait, and do it wrongly.</summary>
+/// <summary>
+/// Injects defects into holds, which reserve a key at its coordinator for a transaction or a blocked client. Either a
+/// commit skips some keys, or a blocked client is not woken.
+/// </summary>
 internal sealed class BrokenLocks(Defect defect) : FrameTampering
 {
-    /// <summary>Operation, keyspace, protocol, kind, place of the key, and levels of a forwarded request.</summary>
+    /// <summary>
+    /// The header size of a forwarded request: operation ID, keyspace, protocol, command kind, key index and
+    /// consistency levels.
+    /// </summary>
     private const int HeadBytes = 14;
 
-    /// <summary>What units ask coordinators for, by the names that it has in messages.</summary>
+    /// <summary>The internal commands with which a transaction holds, commits and releases a key.</summary>
     private const string Hold = "torc.hold", Keep = "torc.keep", LetGo = "torc.release";
 
     private const int NameAt = 0, KeyAt = 1, HoldAt = 2, PlainHoldArguments = 3;
 
-    /// <summary>Requests of this node that wait for something on a key.</summary>
+    /// <summary>The operation IDs of this node's requests that are blocked on a key.</summary>
     private readonly HashSet<ulong> _waits = [];
 
     protected override void OnSent(in PeerMessage message)
     {
-        if (defect == Defect.WakeUpForgotten && message.Kind == PeerMessageKind.Forward && ArgumentsOf(message.Body) is { Count: > PlainHoldArguments } arguments && IsNamed(arguments, Hold))
+        if (defect == Defect.WakeUpForgotten && message.Kind == PeerMessageKind.Forward
+            && ArgumentsOf(message.Body) is { Count: > PlainHoldArguments } arguments && IsNamed(arguments, Hold))
             _waits.Add(new ByteReader(message.Body).ReadUInt64());
     }
 
@@ -31,13 +38,16 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
     {
         if (defect == Defect.UnitKeyUnwritten && message.Kind == PeerMessageKind.NamedForward)
             Write(to, message, WithoutChange(message.Body));
-        else if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply) && _waits.Remove(reply.Operation) && reply.Reply[0] == '*')
+        else if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply)
+            && _waits.Remove(reply.Operation) && reply.Reply[0] == '*')
             WriteNothingThere(to, message, reply.Operation);
         else
             Write(to, message, message.Body);
     }
 
-    /// <summary>Of the keys that a unit changes some are let go as they are.</summary>
+    /// <summary>
+    /// Turns the commit of about half of all keys into a plain release, which drops the transaction's write.
+    /// </summary>
     private static byte[] WithoutChange(ReadOnlySpan<byte> body)
     {
         ReadOnlySpan<byte> forward = IdentifiedForwardMessage.ForwardBodyOf(body);

@@ -6,7 +6,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Sessions that start a pipeline's next command before the previous one is certain.</summary>
+/// <summary>
+/// Injects a defect: a pipeline's next command starts before the previous write is known to have reached a quorum.
+/// </summary>
 internal sealed class BrokenPipelines(Defect defect) : FrameTampering
 {
     public override void Execute(Shard shard, Request request)

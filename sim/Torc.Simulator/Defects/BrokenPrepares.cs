@@ -8,7 +8,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that skip a check when they prepare a write batch, and coordinators that miscount votes.</summary>
+/// <summary>
+/// Injects defects in which replicas skip a check when they prepare a write batch, or coordinators miscount the votes.
+/// </summary>
 internal sealed class BrokenPrepares(Defect defect) : FrameTampering
 {
     private static readonly Version Newest = new(ulong.MaxValue, 0);

@@ -10,7 +10,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Breaks one of the rules of one-round commands.</summary>
+/// <summary>
+/// Injects defects into one-round commands: read-modify-writes whose coordinator proposes the new row to its peers
+/// directly, without a quorum read.
+/// </summary>
 internal sealed class BrokenProposals(Defect defect) : FrameTampering
 {
     private readonly Queue<(ushort Partition, ulong Epoch, byte[] Body)> _ownWrites = new();

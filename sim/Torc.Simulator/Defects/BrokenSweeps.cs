@@ -7,7 +7,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Deletes the nodes of paged values too early, or never.</summary>
+/// <summary>
+/// Injects defects into the garbage collection of paged collections: their tree nodes are deleted too early, or never.
+/// </summary>
 internal static class BrokenSweeps
 {
     public static void OnTick(Defect defect, Shard shard, CrashableDisk disk)

@@ -8,8 +8,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Deltas that a replica stores otherwise than they were sent. A write that another node stamped than the one that sends it, or of an operation that has
-/// read before, is a repair or a hint; so clients must not ask for read-modify-writes where that matters.
+/// Injects defects in which a replica stores a different row than it was sent. A write is treated as a repair or a hint
+/// if its timestamp comes from a node other than the sender, or if its operation has read before. Read-modify-writes
+/// also read first, so workloads must avoid them where the distinction matters.
 /// </summary>
 internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTampering
 {
@@ -44,7 +45,7 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
 
     private bool HasRead(ushort from, ushort partition, ulong operation) => _reads.Contains((from, host.Node.ShardOf(partition), operation));
 
-    /// <summary>The row as if it had been written now.</summary>
+    /// <summary>Copies the row with a new timestamp, as if it had just been written.</summary>
     private Version Restamp(in RowView row, ByteWriter to)
     {
         Version fresh = Fresh(row.MaxVersion);
@@ -53,7 +54,7 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
         return row.HasValue ? RowWriter.Value(to, fresh, row.Kind, row.Value, row.DeadlineMs) : RowWriter.Copy(to, row);
     }
 
-    /// <summary>The row with its deadline as if that had been set now.</summary>
+    /// <summary>Copies the row with a new timestamp on its expiry time, as if the TTL had just been set.</summary>
     private Version StampExpiry(in RowView row, ByteWriter to)
     {
         using var expiry = new ByteWriter();

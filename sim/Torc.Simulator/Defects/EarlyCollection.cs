@@ -5,14 +5,16 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Tombstones are forgotten after a while, whoever has not seen them yet.</summary>
+/// <summary>
+/// Injects a defect: tombstones are dropped after a short time, even if some replicas have not seen them.
+/// </summary>
 internal sealed class EarlyCollection(NodeHost host) : IScanVisitor
 {
     private const long AgeMs = 300;
     private const int RecordsPerScan = 1024;
     private readonly List<byte[]> _old = [];
 
-    /// <summary>Looks at every partition that is in memory.</summary>
+    /// <summary>Drops the old tombstones of every partition, as far as its records are in memory.</summary>
     public void Run()
     {
         for (ushort partition = 0; partition < host.Node.PartitionCount; partition++)

@@ -8,12 +8,17 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Digests that always match: whatever a replica answers to a read, or to a question for its promise, the coordinator takes it for the digest of its own row.</summary>
+/// <summary>
+/// Injects a defect in which digests always match: in each reply to a read or a Paxos promise request, the replica's
+/// digest is replaced by that of the coordinator's own row.
+/// </summary>
 internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : FrameTampering
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Digest, Version Version)> _own = [];
 
-    /// <summary>Affects only the reads that confirm a one-round command without effect.</summary>
+    /// <summary>
+    /// Limits the defect to the quorum reads which confirm that a single-round-trip update changes nothing.
+    /// </summary>
     public bool OnlyOneRound { get; init; }
 
     protected override void OnSent(in PeerMessage message)
@@ -42,7 +47,8 @@ internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : F
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.ReadReply && ReadReply.TryRead(message.Body, out ReadReply reply) && reply is { Status: ReadStatus.Answered, HasData: false }
+        if (message.Kind == PeerMessageKind.ReadReply && ReadReply.TryRead(message.Body, out ReadReply reply)
+            && reply is { Status: ReadStatus.Answered, HasData: false }
             && _own.Remove((host.Node.ShardOf(message.Partition), reply.Operation), out (ulong Digest, Version Version) own))
             Write(to, message, ReadReplyBody.Encode(reply, reply.Status, reply.Complete, own.Digest, own.Version));
         else

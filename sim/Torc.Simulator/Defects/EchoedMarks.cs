@@ -8,7 +8,10 @@ using Torc.Simulator.Cluster;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>The copies that a query compares always agree: a node takes the roots of another replica for its own, so that no key is mended.</summary>
+/// <summary>
+/// Injects a defect in which the replicas that a query compares always seem to agree. The other replica's Merkle roots
+/// are replaced by this node's own, so no stale key is repaired.
+/// </summary>
 internal sealed class EchoedMarks(NodeHost host) : FrameTampering
 {
     private readonly HashSet<(ushort Partition, ulong Operation)> _asked = [];
@@ -23,7 +26,8 @@ internal sealed class EchoedMarks(NodeHost host) : FrameTampering
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind != PeerMessageKind.ForwardReply || !ForwardReply.TryRead(message.Body, out ForwardReply reply) || !_asked.Remove((message.Partition, reply.Operation)))
+        if (message.Kind != PeerMessageKind.ForwardReply || !ForwardReply.TryRead(message.Body, out ForwardReply reply)
+            || !_asked.Remove((message.Partition, reply.Operation)))
         {
             Write(to, message, message.Body);
             return;
@@ -38,7 +42,7 @@ internal sealed class EchoedMarks(NodeHost host) : FrameTampering
         Write(to, message, anew);
     }
 
-    /// <summary>The roots of all partitions, and no digests.</summary>
+    /// <summary>Encodes this node's Merkle root for every partition, followed by an empty list of digests.</summary>
     private byte[] OwnMarks()
     {
         using var marks = new ByteWriter();

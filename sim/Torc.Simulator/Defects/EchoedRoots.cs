@@ -6,10 +6,12 @@ using Torc.Simulator.Cluster;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Merkle roots that always match: a node takes a peer's for its own, so that comparing finds nothing.</summary>
+/// <summary>
+/// Injects a defect: a peer's Merkle roots are replaced by this node's own, so anti-entropy never finds a difference.
+/// </summary>
 internal sealed class EchoedRoots(NodeHost host) : FrameTampering
 {
-    private const byte Depth = 1; // equal roots are not asked for their depth
+    private const byte Depth = 1; // Any depth will do, because it is ignored if the roots match.
     private const int RootBytes = 10;
     private static readonly byte[] Keyspaces =
         [.. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id), KeyspaceSettings.SystemId];
@@ -29,7 +31,10 @@ internal sealed class EchoedRoots(NodeHost host) : FrameTampering
         Write(to, message, body.Written);
     }
 
-    /// <summary>Watermarks and a promise may precede the roots. Only the length tells whether they do.</summary>
+    /// <summary>
+    /// Returns the size of the optional fields (watermarks and a Paxos promise) before the roots. Their presence can
+    /// only be inferred from the message length.
+    /// </summary>
     private static int BytesBeforeRoots(int restBytes) =>
         ((int[])[0, 16, 32]).First(before => restBytes >= before && (restBytes - before) % RootBytes == 0);
 

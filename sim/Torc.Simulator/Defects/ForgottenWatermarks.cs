@@ -4,7 +4,10 @@ using Torc.Storage;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>A node that restarts has forgotten up to where its keyspaces were flushed, or it has promised.</summary>
+/// <summary>
+/// Injects defects in which a restarted node loses a watermark: either the timestamps of its last FLUSHDBs, or the
+/// upper bound of its Paxos promises.
+/// </summary>
 internal static class ForgottenWatermarks
 {
     public static void Run(ShardStore store, CrashableDisk disk, int partitions)

@@ -11,19 +11,22 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Deliberate defects of nodes, made where their messages arrive: the receiver sees what a node with that bug would have sent, or acts on
-/// what it would have made of what it got. So the shipped code needs no switches for them. Messages are read and written by the shipped codec, which knows where things are.
+/// The base class for deliberate defects that are injected by rewriting peer messages on arrival. The rewritten message
+/// has the same effect as a bug in the sender or the receiver, so the production code needs no switches for defects.
+/// Messages are decoded and encoded with the production codec, to avoid duplicating their layouts.
 /// </summary>
 internal abstract class FrameTampering
 {
-    /// <summary>Below everything that a client ever wrote.</summary>
+    /// <summary>A version that is older than any client write.</summary>
     private static readonly Version Ancient = new(1, 1);
 
-    /// <summary>What makes this defect in frames; null when it is made elsewhere, or there is none.</summary>
+    /// <summary>Returns the injector for a defect, or null if there is no defect or it is injected elsewhere.</summary>
     public static FrameTampering? For(Defect defect, NodeHost host, ClusterContext context) => defect switch
     {
-        Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes => new PatchedReplies(defect),
-        Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored or Defect.SiblingsDropped => new ChangedWrites(defect, host),
+        Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck
+            or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes => new PatchedReplies(defect),
+        Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored
+            or Defect.SiblingsDropped => new ChangedWrites(defect, host),
         Defect.LateAckCounts => new RecycledIds(host),
         Defect.DigestAlwaysMatches => new EchoedDigests(host, PeerMessageKind.Read),
         Defect.AcceptedRowIgnored => new EchoedDigests(host, PeerMessageKind.Promise),
@@ -50,7 +53,9 @@ internal abstract class FrameTampering
         _ => WithoutHost(defect),
     };
 
-    /// <summary>The defects that need no simulated host, so that a test can stage them.</summary>
+    /// <summary>
+    /// Returns the injector for a defect that needs no simulated host, so that unit tests can also use it.
+    /// </summary>
     public static FrameTampering? WithoutHost(Defect defect) => defect switch
     {
         >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
@@ -70,10 +75,12 @@ internal abstract class FrameTampering
         _ => null,
     };
 
-    /// <summary>Passes a client's request to its shard, within a turn.</summary>
+    /// <summary>
+    /// Passes a client's request to its shard. Called during a turn, in which the shard handles a batch of inputs.
+    /// </summary>
     public virtual void Execute(Shard shard, Request request) => shard.Execute(request);
 
-    /// <summary>Frames, with their headers, as they leave for a peer.</summary>
+    /// <summary>Observes outgoing frames, which include their headers.</summary>
     public virtual void Sent(ReadOnlySpan<byte> frames)
     {
         while (!frames.IsEmpty)
@@ -86,7 +93,7 @@ internal abstract class FrameTampering
         }
     }
 
-    /// <summary>The messages of a frame as this node is to see them.</summary>
+    /// <summary>Rewrites the messages of an incoming frame, and returns the bytes that the node will see.</summary>
     public byte[] Received(ushort from, byte[] messages)
     {
         using var changed = new ByteWriter(messages.Length);
@@ -109,7 +116,10 @@ internal abstract class FrameTampering
     {
     }
 
-    /// <summary>Writes what the node is to see of a message, with one of the <c>Write</c> members; nothing leaves it out.</summary>
+    /// <summary>
+    /// Writes the message that the node will see in place of the received message, using a <c>Write</c> helper. Writing
+    /// nothing drops the message.
+    /// </summary>
     protected virtual void OnReceived(ushort from, in PeerMessage message, ByteWriter to) =>
         Write(to, message, message.Body);
 
@@ -121,7 +131,7 @@ internal abstract class FrameTampering
         shard.Commits.Handle(from, new PeerMessage(kind, (ushort)shard.Index, 0, body.Written));
     }
 
-    /// <summary>The message with another body.</summary>
+    /// <summary>Writes the message with a different body.</summary>
     protected static void Write(ByteWriter to, in PeerMessage message, ReadOnlySpan<byte> body)
     {
         to.WriteByte((byte)message.Kind);
@@ -130,7 +140,7 @@ internal abstract class FrameTampering
         to.WriteBlob(body);
     }
 
-    /// <summary>The message with the body of the one that a buffer holds.</summary>
+    /// <summary>Writes the message with the body of the replacement message in a buffer.</summary>
     protected static void Write(ByteWriter to, in PeerMessage message, PeerBuffer anew)
     {
         var reader = new PeerMessageReader(anew.Seal()[PeerFrame.HeaderBytes..]);
@@ -138,7 +148,7 @@ internal abstract class FrameTampering
         Write(to, message, changed.Body);
     }
 
-    /// <summary>The message with another delta.</summary>
+    /// <summary>Writes the message with a different delta (the partial row that a write carries).</summary>
     protected static void WriteDelta(ByteWriter to, in PeerMessage message, in WriteMessage write, Version version, ReadOnlySpan<byte> row)
     {
         var anew = new PeerBuffer();
@@ -146,7 +156,9 @@ internal abstract class FrameTampering
         Write(to, message, anew);
     }
 
-    /// <summary>What is written by a message that may name the write before it, too.</summary>
+    /// <summary>
+    /// Returns the plain write within a message, without the prefix that identifies the row it is based on.
+    /// </summary>
     protected static ReadOnlySpan<byte> WriteBodyOf(in PeerMessage message) => message.Kind switch
     {
         PeerMessageKind.Follow => FollowMessage.WriteBodyOf(message.Body),
@@ -154,7 +166,9 @@ internal abstract class FrameTampering
         _ => message.Body,
     };
 
-    /// <summary>The same message for a row that one write made, with another value, and naming other changes.</summary>
+    /// <summary>
+    /// Writes the message with a full row that has the same version, but the given value and request IDs.
+    /// </summary>
     protected static void WriteWhole(ByteWriter to, in PeerMessage message, in WriteMessage write, ReadOnlySpan<byte> value, ReadOnlySpan<byte> changes)
     {
         RowView row = write.Delta;
@@ -169,7 +183,9 @@ internal abstract class FrameTampering
         Write(to, message, body.Written);
     }
 
-    /// <summary>The message with a delete that is older than everything, and changes nothing.</summary>
+    /// <summary>
+    /// Turns the write into a no-op, by replacing its row with a tombstone that is older than every write.
+    /// </summary>
     protected static void WriteNothing(ByteWriter to, in PeerMessage message, in WriteMessage write)
     {
         using var row = new ByteWriter();

@@ -7,7 +7,8 @@ using Torc.Storage.Disk;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Replicas that lose the locks of write batches, or do not see them while they handle some messages.
+/// Injects defects in which a replica loses the locks of prepared write batches, or ignores them for some kinds of
+/// message.
 /// </summary>
 internal sealed class IgnoredLocks(Defect defect) : FrameTampering
 {

@@ -7,7 +7,10 @@ using Torc.Simulator.Cluster;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>A replica stores a document and its index keeps the entry of before: when the next frame comes, the entry gets back the version that it had.</summary>
+/// <summary>
+/// Injects a defect: a replica stores a document, but its index keeps the old entry. To simulate this, the entry is
+/// reset to its previous version when the next frame arrives.
+/// </summary>
 internal sealed class KeptEntries(NodeHost host) : FrameTampering
 {
     private readonly List<(IndexPart Part, byte[] Key, DocumentVersion Version)> _before = [];

@@ -9,20 +9,25 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Reads of a hot key share a round that began before they came. Such reads wait for the next round, which leaves the moment that the one before is answered. Here that next one finds
-/// the row unchanged, whatever the replicas have.
+/// Injects a defect: reads of a hot key join a shared quorum read (a round) that began before they arrived. Such reads
+/// correctly wait for the next round, which is sent as soon as the previous round is answered. To simulate the defect,
+/// that next round reports the row as unchanged, whatever the replicas have.
 /// </summary>
 internal sealed class LateJoins(NodeHost host) : FrameTampering
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Key, bool IsLate)> _rounds = [];
-    private readonly Dictionary<ulong, long> _answeredMicros = []; // by key: of the last round that was left as it was
+    // For each key, the time of the last reply that was not tampered with.
+    private readonly Dictionary<ulong, long> _answeredMicros = [];
 
     protected override void OnSent(in PeerMessage message)
     {
         var request = new Request();
-        bool isRound = message.Kind == PeerMessageKind.Forward && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request) && request.Spec.Name == RoundCommand.Name;
+        bool isRound = message.Kind == PeerMessageKind.Forward
+            && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request)
+            && request.Spec.Name == RoundCommand.Name;
         if (isRound)
-            _rounds[(host.Node.ShardOf(message.Partition), request.OriginOperation)] = (request.GateKey, _answeredMicros.GetValueOrDefault(request.GateKey) == host.Now.MonotonicMicros);
+            _rounds[(host.Node.ShardOf(message.Partition), request.OriginOperation)] =
+                (request.GateKey, _answeredMicros.GetValueOrDefault(request.GateKey) == host.Now.MonotonicMicros);
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)

@@ -5,7 +5,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>A change that runs twice cannot be told from two: its name is lost in rows, or another one the second time.</summary>
+/// <summary>
+/// Injects defects that make a retried update look like a new update: its request ID is dropped from the rows, or
+/// changes on the retry.
+/// </summary>
 internal sealed class LostNames(Defect defect) : FrameTampering
 {
     private const int NumberPlace = 3;
@@ -31,7 +34,9 @@ internal sealed class LostNames(Defect defect) : FrameTampering
         return body;
     }
 
-    /// <summary>What one write made of a row, with room for names and none in it.</summary>
+    /// <summary>
+    /// Writes the message with an empty list of request IDs, if it carries a full row that has such a list.
+    /// </summary>
     private static void WriteUnnamed(ByteWriter to, in PeerMessage message)
     {
         Check.That(WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write));

@@ -5,7 +5,8 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// While a partition moves only its present set has to meet a level: newcomers store nothing that coordinators send them, and count as if they had.
+/// Injects a defect: while a partition moves, only its old replica set has to meet the consistency level. The new
+/// replicas discard the writes that they receive, but are counted as having stored them.
 /// </summary>
 internal sealed class OneSet(NodeHost host) : FrameTampering
 {
@@ -13,7 +14,8 @@ internal sealed class OneSet(NodeHost host) : FrameTampering
     {
         if (message.Kind == PeerMessageKind.WriteReply && IsNewcomer(from, message.Partition) && WriteReply.TryRead(message.Body, out WriteReply reply))
             Write(to, message, reply with { Status = WriteStatus.Applied });
-        else if (message.Kind == PeerMessageKind.Write && IsNewcomer(host.Node.Identity.Self.Id, message.Partition) && WriteMessage.TryRead(message.Body, out WriteMessage write))
+        else if (message.Kind == PeerMessageKind.Write && IsNewcomer(host.Node.Identity.Self.Id, message.Partition)
+            && WriteMessage.TryRead(message.Body, out WriteMessage write))
             WriteNothing(to, message, write);
         else
             Write(to, message, message.Body);

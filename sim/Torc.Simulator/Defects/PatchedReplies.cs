@@ -4,7 +4,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replies that say something better than the truth.</summary>
+/// <summary>
+/// Injects defects that hide problems in replicas' replies, for example by claiming that a replica is in sync or that
+/// it has stored a write.
+/// </summary>
 internal sealed class PatchedReplies(Defect defect) : FrameTampering
 {
     private bool ClaimsComplete => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes;
@@ -22,7 +25,8 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
             case PeerMessageKind.HintReply when defect == Defect.HintDroppedBeforeAck && HintReply.TryRead(message.Body, out HintReply reply):
                 ClaimKept(to, message, reply);
                 break;
-            case PeerMessageKind.Heartbeat or PeerMessageKind.HeartbeatEcho when ClaimsComplete && HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat):
+            case PeerMessageKind.Heartbeat or PeerMessageKind.HeartbeatEcho
+                when ClaimsComplete && HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat):
                 ClaimWhole(to, message, heartbeat);
                 break;
             default:
@@ -38,7 +42,10 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
         _ => reply with { Complete = ClaimsComplete || reply.Complete },
     };
 
-    /// <summary>The rest of a failure is that of an absent row.</summary>
+    /// <summary>
+    /// Reports an unreadable row as absent. Only the status has to change, because the other fields of a failed read
+    /// already describe an absent row.
+    /// </summary>
     private ReadStatus StatusOf(in ReadReply reply) =>
         defect == Defect.UnreadableIsNotFound && reply.Status == ReadStatus.Damaged ? ReadStatus.Answered : reply.Status;
 

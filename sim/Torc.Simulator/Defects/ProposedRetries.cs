@@ -6,7 +6,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Coordinators that run a forwarded retry in one round, instead of asking a quorum for its ID.</summary>
+/// <summary>
+/// Injects a defect: a coordinator runs a forwarded retry in one round trip, without first asking a quorum whether its
+/// request ID has already been applied.
+/// </summary>
 internal sealed class ProposedRetries : FrameTampering
 {
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)

@@ -6,8 +6,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Encodes a read's answer that no row stands for: the shipped writer takes digest and version from a row. So the order of the fields is here once more, and each
-/// body is decoded again to see that it still is that of <see cref="ReadReply"/>.
+/// Encodes a read reply with an arbitrary digest and version, which the production encoder cannot do because it derives
+/// both from a row. This duplicates the layout of <see cref="ReadReply"/>, so each body is decoded again to verify that
+/// the layouts still match.
 /// </summary>
 internal static class ReadReplyBody
 {

@@ -5,7 +5,8 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Ids of operations without a generation: an acknowledgement of one that is over counts for the one that took its place in the table.
+/// Injects a defect in which operation IDs lack a generation number: a late acknowledgment for a finished operation
+/// counts for the operation that has reused its slot.
 /// </summary>
 internal sealed class RecycledIds(NodeHost host) : FrameTampering
 {

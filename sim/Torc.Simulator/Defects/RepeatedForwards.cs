@@ -4,8 +4,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// A request that another node passed on is run twice, as when a forwarder sends again what it has no answer to. A change has another name the second time: with the same it would be
-/// made once.
+/// Injects a defect: each forwarded request runs twice, as if the forwarding node had blindly retried it. The duplicate
+/// of an update gets a different request ID, because it would otherwise be deduplicated.
 /// </summary>
 internal sealed class RepeatedForwards : FrameTampering
 {

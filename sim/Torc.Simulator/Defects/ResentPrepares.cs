@@ -5,7 +5,9 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Coordinators that send a prepare again when its replica is back, and count the vote.</summary>
+/// <summary>
+/// Injects a defect: a coordinator resends a prepare request to a replica that has restarted, and counts its vote.
+/// </summary>
 /// <remarks>
 /// No message can make a coordinator count a replica that it has seen go down, so this defect changes private state.
 /// </remarks>

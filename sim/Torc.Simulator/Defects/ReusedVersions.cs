@@ -6,14 +6,15 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// Fallbacks that keep the version of their proposal. A replica that has seen the proposal recognizes the fallback by
-/// its request ID, and gets its promise request and its write with the proposed version.
+/// Injects a defect: when a one-round proposal fails and its command falls back to full Paxos, the fallback reuses the
+/// proposal's version. A replica that has seen the proposal recognizes the fallback by its request ID, and the
+/// fallback's promise request and write are rewritten to carry the old version.
 /// </summary>
 internal sealed class ReusedVersions : FrameTampering
 {
     private readonly Dictionary<RequestId, Version> _proposed = [];
 
-    /// <summary>The proposed version of a command, by the version that its fallback has taken.</summary>
+    /// <summary>Maps the version of a fallback to the version of the command's original proposal.</summary>
     private readonly Dictionary<Version, Version> _reused = [];
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)

@@ -2,7 +2,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that stay in a shrinking set, and report at once that they lack nothing.</summary>
+/// <summary>
+/// Injects a defect: when a replica set shrinks, as in a failover, the remaining replicas report that they are up to
+/// date without merging each other's rows.
+/// </summary>
 internal static class SkippedMerges
 {
     public static void OnViewChanged(Shard shard)

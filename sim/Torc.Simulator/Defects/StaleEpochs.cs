@@ -4,7 +4,10 @@ using Torc.Simulator.Cluster;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>A replica acts on requests whatever epoch they come from: to it all are of its own.</summary>
+/// <summary>
+/// Injects a defect: a replica accepts requests from any cluster map epoch. Each message is rewritten to carry the
+/// replica's own epoch.
+/// </summary>
 internal sealed class StaleEpochs(NodeHost host) : FrameTampering
 {
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)

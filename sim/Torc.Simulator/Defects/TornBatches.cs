@@ -3,13 +3,18 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Copies that take the first key of a set of changes only.</summary>
+/// <summary>
+/// Injects a defect into the legacy commit protocol: replicas apply only the first key of a write batch.
+/// </summary>
 internal sealed class TornBatches : FrameTampering
 {
-    /// <summary>Operation, step, and the set's name; then come the keys.</summary>
+    /// <summary>
+    /// The message starts with the operation ID, the protocol step and the batch ID, followed by the key count and the
+    /// keys.
+    /// </summary>
     private const int StepPlace = 8, CountPlace = 19, VersionBytes = 16, PartHeadBytes = 1 + VersionBytes;
 
-    /// <summary>The steps of a set that have its keys with them.</summary>
+    /// <summary>The protocol steps whose messages include the batch's keys.</summary>
     private const byte Take = 1, MakeWhole = 3;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
@@ -25,7 +30,7 @@ internal sealed class TornBatches : FrameTampering
         var rest = new ByteReader(body[(CountPlace + sizeof(uint))..]);
         rest.Take(PartHeadBytes);
         rest.ReadBlob();
-        if (rest.ReadBlob().IsEmpty) // a patch
+        if (rest.ReadBlob().IsEmpty) // An empty row means that a base version and a patch follow.
         {
             rest.Take(VersionBytes);
             rest.ReadBlob();

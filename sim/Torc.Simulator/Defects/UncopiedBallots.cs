@@ -6,7 +6,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that find nothing when they fetch one of the two rows of a commit record from a peer.</summary>
+/// <summary>
+/// Injects a defect: catch-up and repair do not copy the promised or the accepted Paxos ballot of a commit record. Each
+/// ballot is a row, and fetching that row from a peer finds nothing.
+/// </summary>
 internal sealed class UncopiedBallots(Defect defect) : FrameTampering
 {
     private readonly HashSet<(ushort Partition, ulong Operation)> _fetches = [];

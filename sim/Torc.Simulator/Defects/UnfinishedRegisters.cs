@@ -7,11 +7,13 @@ using Torc.Simulator.Runs;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// What a read writes before it answers is stored by no other copy, and counts as acknowledged. That is a row that it found half done: a repair, or a row that does not name who asked for its promise.
-/// Or it is the end of one that expired, so clients must not delete.
+/// Injects defects into reads of linearizable keys (registers). Before it replies, such a read must write back a partly
+/// replicated row, or delete an expired row. Here the other replicas acknowledge that write without storing it.
+/// A write-back is recognized as a read repair, or as a row that lacks the request ID of the preceding promise request.
+/// Every delete is assumed to be an expiry, so the workload must not delete keys.
 /// </summary>
-/// <param name="defect">Which of the two.</param>
-/// <param name="unstored">Those writes, of all nodes.</param>
+/// <param name="defect">Selects whether write-backs or the deletes of expired rows are dropped.</param>
+/// <param name="unstored">The versions of the writes to drop, shared by all nodes.</param>
 internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> unstored) : FrameTampering
 {
     private readonly Dictionary<string, RequestId> _promised = [];
@@ -31,9 +33,11 @@ internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> un
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write) && unstored.Contains(write.Delta.MaxVersion.ToNumber()))
+        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write)
+            && unstored.Contains(write.Delta.MaxVersion.ToNumber()))
             WriteNothing(to, message, write);
-        else if (message.Kind == PeerMessageKind.WriteReply && WriteReply.TryRead(message.Body, out WriteReply reply) && _acknowledged.Contains((message.Partition, reply.Operation)))
+        else if (message.Kind == PeerMessageKind.WriteReply && WriteReply.TryRead(message.Body, out WriteReply reply)
+            && _acknowledged.Contains((message.Partition, reply.Operation)))
             Write(to, message, reply with { Status = WriteStatus.Applied });
         else
             Write(to, message, message.Body);

@@ -5,7 +5,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Coordinators that let their peers commit early although their own part has not been synced.</summary>
+/// <summary>
+/// Injects a defect: a coordinator lets its peers commit a write batch along with their votes, before it has synced its
+/// own part of the batch to disk.
+/// </summary>
 internal sealed class UnsyncedEarlyCommits : FrameTampering
 {
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)

@@ -8,14 +8,16 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Simulator.Defects;
 
 /// <summary>
-/// A replica stores a row and leaves its Merkle leaf: a plain value that replaces what there was goes straight into the store, and the shard then finds nothing to
-/// change. Other rows, which are merged and told apart in the store, take the ordinary way.
+/// Injects a defect: a replica stores a row without updating its Merkle tree. A plain overwrite is put directly into
+/// the store, so the shard then finds nothing to change. Rows that need a merge or special record flags take the normal
+/// path.
 /// </summary>
 internal sealed class WritesPastTheTree(NodeHost host) : FrameTampering
 {
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write) && write.Delta is { HasValue: true, HasDeadline: false })
+        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write)
+            && write.Delta is { HasValue: true, HasDeadline: false })
             Store(message.Partition, write);
         Write(to, message, message.Body);
     }

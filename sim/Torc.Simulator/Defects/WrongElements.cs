@@ -6,10 +6,13 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that store a collection otherwise than it was sent, as one that was changed or merged wrongly.</summary>
+/// <summary>
+/// Injects defects in which a replica stores a different collection than it was sent, as a bug in an update or a merge
+/// would.
+/// </summary>
 internal sealed class WrongElements(Defect defect) : FrameTampering
 {
-    /// <summary>By key: its value before.</summary>
+    /// <summary>The previously received value of each key.</summary>
     private readonly Dictionary<string, byte[]> _before = [];
 
     private RowKind Kind => defect switch
@@ -23,7 +26,8 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         bool isWrite = message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow;
-        if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write) || write.Delta.Kind != Kind || !write.Delta.IsWhole || !write.Delta.NamesChanges)
+        if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write)
+            || write.Delta.Kind != Kind || !write.Delta.IsWhole || !write.Delta.NamesChanges)
         {
             Write(to, message, message.Body);
             return;
@@ -59,7 +63,7 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
         return packed.Written.ToArray();
     }
 
-    /// <summary>What was there before stays as it was.</summary>
+    /// <summary>Undoes part of an update, by restoring removed members, old scores or old field values.</summary>
     private void Keep(ref ElementTable elements, ref ElementTable old)
     {
         for (int place = 0; place < old.Places; place++)

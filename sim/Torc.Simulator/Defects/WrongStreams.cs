@@ -8,16 +8,20 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that store a stream otherwise than it was sent.</summary>
+/// <summary>
+/// Injects defects in which a replica stores a stream without its newest entry, or with the old state of its consumer
+/// group.
+/// </summary>
 internal sealed class WrongStreams(Defect defect) : FrameTampering
 {
-    /// <summary>By key: its value before.</summary>
+    /// <summary>The previously received value of each key.</summary>
     private readonly Dictionary<string, byte[]> _before = [];
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         bool isWrite = message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow;
-        if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write) || write.Delta.Kind != RowKind.Stream || !write.Delta.IsWhole || !write.Delta.NamesChanges)
+        if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write)
+            || write.Delta.Kind != RowKind.Stream || !write.Delta.IsWhole || !write.Delta.NamesChanges)
         {
             Write(to, message, message.Body);
             return;

@@ -2,7 +2,9 @@ using Torc.Base;
 
 namespace Torc.Simulator.Disks;
 
-/// <summary>Answers the questions a crash asks ("which version of this sector survives?").</summary>
+/// <summary>
+/// Makes the nondeterministic choices of a simulated crash, such as which version of a sector survives.
+/// </summary>
 internal interface ICrashChoices
 {
     /// <summary>A number in [0, bound).</summary>
@@ -15,8 +17,9 @@ internal sealed class RandomChoices(SeededRandom random) : ICrashChoices
 }
 
 /// <summary>
-/// Walks every sequence of answers: an odometer whose digits and bounds are discovered while the questions are asked.
-/// Ask all questions, then <see cref="Next"/>; when it is false every sequence was seen once.
+/// Enumerates every sequence of choices, like an odometer whose digits and bounds are discovered as the choices are
+/// made. Make all choices for one crash, and then call <see cref="Next"/>, which returns false once every sequence has
+/// been produced.
 /// </summary>
 internal sealed class ExhaustiveChoices : ICrashChoices
 {

@@ -13,15 +13,15 @@ internal enum UnsyncedEntryKind
 }
 
 /// <summary>
-/// Builds one possible state of a disk after a power loss, out of durable state, unsynced changes and choices. Model: the
-/// page cache writes any sector back at any time, so each sector holds its durable version or the version after any
-/// one of the changes that touched it; sectors, file lengths and directory entries are independent
-/// (<see cref="CrashMode.KeepSubset"/>) or stop at one time (<see cref="CrashMode.KeepPrefix"/>). This is stricter than
-/// ext4 with ordered data on purpose: what survives it survives any POSIX file system.
+/// Builds one possible state of a disk after a power loss, from its durable state and its unsynced changes. In this
+/// model, the page cache may write back any sector at any time, so each sector has either its durable contents or its
+/// contents after any of the later changes. Sectors, file lengths and directory entries either survive independently
+/// (<see cref="CrashMode.KeepSubset"/>), or up to a common cutoff (<see cref="CrashMode.KeepPrefix"/>). This is
+/// deliberately harsher than ext4 with ordered data, so that code which passes is safe on any POSIX file system.
 /// </summary>
 internal sealed class CrashImage
 {
-    /// <summary>One of this many changed sectors is torn, when tearing is on.</summary>
+    /// <summary>If tearing is enabled, one in this many changed sectors is torn.</summary>
     private const int TornSectorOneIn = 4;
 
     private readonly CrashOptions _options;
@@ -37,7 +37,7 @@ internal sealed class CrashImage
         _cutSequence = cutSequence;
     }
 
-    /// <summary>The directory of the image: names to files whose content is durable.</summary>
+    /// <summary>Returns the files that exist after the crash, by name. All their contents are durable.</summary>
     public static SortedDictionary<string, FileContent> Build(
         IReadOnlyDictionary<string, FileContent> durable,
         IReadOnlyList<UnsyncedEntry> entries,
@@ -88,7 +88,9 @@ internal sealed class CrashImage
         _ => _choices.Below(2) == 1,
     };
 
-    /// <summary>A change whose forerunner did not survive does nothing.</summary>
+    /// <summary>
+    /// Applies a directory change. A rename or delete has no effect if the file's creation did not survive.
+    /// </summary>
     private static void Apply(UnsyncedEntry entry, SortedDictionary<string, FileContent> names)
     {
         switch (entry.Kind)
@@ -121,7 +123,10 @@ internal sealed class CrashImage
         return image;
     }
 
-    /// <summary>The changes before the cut; the change at the cut may survive up to a sector (torn: byte) inside it.</summary>
+    /// <summary>
+    /// Applies the changes before the cutoff. The write at the cutoff may survive in part, up to a sector boundary, or
+    /// up to any byte if tearing is enabled.
+    /// </summary>
     private FileContent Prefix(FileContent content, long cutSequence)
     {
         SparsePages pages = content.DurablePages.Share();
@@ -227,7 +232,9 @@ internal sealed class CrashImage
         }
     }
 
-    /// <summary>Zeros what is beyond the length, as a file system shows it should the file grow again.</summary>
+    /// <summary>
+    /// Truncates a file. Bytes beyond the length are zeroed, because they must read as zeros if the file grows again.
+    /// </summary>
     private static FileContent Cut(SparsePages pages, long length)
     {
         pages.ClearFrom(length);

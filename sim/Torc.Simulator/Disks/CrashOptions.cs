@@ -6,7 +6,7 @@ public enum CrashMode
     /// <summary>Nothing unsynced survives.</summary>
     DropUnsynced,
 
-    /// <summary>The disk stopped at one point of time: everything issued before it survives, across all files.</summary>
+    /// <summary>In all files, the changes up to one point in time survive, and later changes are lost.</summary>
     KeepPrefix,
 
     /// <summary>Each sector, file length and directory change survives or not on its own: writes were reordered.</summary>
@@ -21,10 +21,12 @@ public sealed record CrashOptions
 {
     public CrashMode Mode { get; init; } = CrashMode.KeepSubset;
 
-    /// <summary>Bytes that the disk writes together unless <see cref="TearSectors"/>: 512 or 4096.</summary>
+    /// <summary>
+    /// The sector size, 512 or 4096. Sectors are written atomically unless <see cref="TearSectors"/> is set.
+    /// </summary>
     public int SectorBytes { get; init; } = 512;
 
-    /// <summary>A sector may hold the start of one version of itself and the end of another.</summary>
+    /// <summary>Whether a sector write can be torn, so that the sector mixes two versions of its contents.</summary>
     public bool TearSectors { get; init; }
 
     /// <summary>A mode, sector size and tearing drawn at random.</summary>

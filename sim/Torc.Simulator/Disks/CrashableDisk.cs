@@ -4,11 +4,11 @@ using Torc.Storage.Disk;
 namespace Torc.Simulator.Disks;
 
 /// <summary>
-/// An <see cref="IDisk"/> in memory that can lose power: writes, length changes, creations, renames and deletions that
-/// were not synced are kept apart, and <see cref="Crash"/> decides which of them the disk holds afterwards (see
-/// <see cref="CrashImage"/> for the model). <see cref="CrashClone"/> and <see cref="CrashClones"/> give possible
-/// post-crash disks and leave this one as it is, so that a test can look at many futures of one moment. It also fills up,
-/// flips bits, and fails syncs and reads on demand. Single-threaded; the same calls and seed give the same bytes.
+/// An in-memory <see cref="IDisk"/> that can lose power. It tracks unsynced writes, length changes, creations, renames
+/// and deletions, and <see cref="Crash"/> decides which of them survive (see <see cref="CrashImage"/> for the model).
+/// <see cref="CrashClone"/> and <see cref="CrashClones"/> return possible post-crash disks without changing this disk,
+/// so that a test can check many outcomes of one crash. The disk can also fill up, flip bits, and fail syncs and reads
+/// on demand. It is single-threaded, and deterministic for a given seed.
 /// </summary>
 public sealed class CrashableDisk : IDisk
 {
@@ -24,25 +24,28 @@ public sealed class CrashableDisk : IDisk
 
     public CrashableDisk(long capacityBytes = long.MaxValue) => CapacityBytes = capacityBytes;
 
-    /// <summary>May be changed at any time; below what is in use nothing is lost, but nothing grows either.</summary>
+    /// <summary>
+    /// The disk's size, which may be changed at any time. Setting it below the used space loses no data, but stops
+    /// files from growing.
+    /// </summary>
     public long CapacityBytes { get; set; }
 
     public long FreeBytes => Math.Max(0, CapacityBytes - _usedBytes);
 
     public DiskCalls Calls { get; private set; }
 
-    /// <summary>Called before each call that changes the disk or makes a change durable: the place to take crash clones.</summary>
+    /// <summary>Called before each change or sync, so that a test can simulate a crash at every step.</summary>
     public Action<CrashableDisk>? BeforeMutation { get; set; }
 
-    /// <summary>
-    /// Decides whether a read that must not wait finds its bytes in the page cache. Null means always.
-    /// </summary>
+    /// <summary>Decides whether a non-blocking read hits the page cache. If null, every read does.</summary>
     public Func<bool>? IsCached { get; set; }
 
-    /// <summary>Syncs of files say they are done and do nothing, as broken disks do: to see that checkers notice.</summary>
+    /// <summary>
+    /// Whether file syncs report success without doing anything, as on a faulty disk. Used to test the checkers.
+    /// </summary>
     public bool SyncsAreLies { get; init; }
 
-    /// <summary>Rises when the handles die.</summary>
+    /// <summary>Incremented by each crash or restart, which invalidates all open file handles.</summary>
     internal int Generation { get; private set; }
 
     public IReadOnlyList<DiskFileInfo> List() =>
@@ -106,7 +109,10 @@ public sealed class CrashableDisk : IDisk
         _unsyncedEntries.Clear();
     }
 
-    /// <summary>Power loss: this disk becomes one of the possible images; all handles die, planned failures are forgotten.</summary>
+    /// <summary>
+    /// Simulates a power loss: replaces the contents with a possible post-crash state, invalidates all handles, and
+    /// cancels scheduled failures.
+    /// </summary>
     public void Crash(SeededRandom random, CrashOptions options)
     {
         SortedDictionary<string, FileContent> image = Image(options, new RandomChoices(random));
@@ -114,7 +120,9 @@ public sealed class CrashableDisk : IDisk
         Adopt(image);
     }
 
-    /// <summary>The process died but the machine did not: handles die, the page cache and all that is unsynced stay.</summary>
+    /// <summary>
+    /// Simulates a process restart: invalidates all handles, but keeps the page cache and its unsynced changes.
+    /// </summary>
     public void Restart()
     {
         Generation++;
@@ -128,7 +136,7 @@ public sealed class CrashableDisk : IDisk
         }
     }
 
-    /// <summary>A possible post-crash disk; this one goes on untouched.</summary>
+    /// <summary>Returns a possible post-crash disk, without changing this disk.</summary>
     public CrashableDisk CrashClone(SeededRandom random, CrashOptions options) => Clone(Image(options, new RandomChoices(random)));
 
     /// <summary>
@@ -156,12 +164,15 @@ public sealed class CrashableDisk : IDisk
     }
 
     /// <summary>
-    /// The sync (of a file or of the directory) after <paramref name="successesBefore"/> more throws. What it should have made
-    /// durable stays visible and is lost at the next power loss, even when a later sync says it is done: as on Linux.
+    /// Makes a file or directory sync throw, after <paramref name="successesBefore"/> successful syncs. As on Linux,
+    /// the unsynced data stays readable, but is lost at the next power loss even if a later sync succeeds.
     /// </summary>
     public void FailNextSync(int successesBefore = 0) => _syncsUntilFailure = successesBefore;
 
-    /// <summary>The reads after <paramref name="successesBefore"/> more say <see cref="DiskOutcome.ReadFailed"/>, so many times.</summary>
+    /// <summary>
+    /// Makes <paramref name="count"/> reads return <see cref="DiskOutcome.ReadFailed"/>, after
+    /// <paramref name="successesBefore"/> successful reads.
+    /// </summary>
     public void FailNextReads(int count, int successesBefore = 0)
     {
         _failingReads = count;
@@ -177,7 +188,9 @@ public sealed class CrashableDisk : IDisk
         _readsUntilFailure = int.MaxValue;
     }
 
-    /// <summary>Reads of a checker: they meet no planned failure and are not counted.</summary>
+    /// <summary>
+    /// Runs a checker's reads, without counting them or triggering the failures of <see cref="FailNextReads"/>.
+    /// </summary>
     public void ReadAside(Action reads)
     {
         (int until, DiskCalls calls) = (_readsUntilFailure, Calls);
@@ -186,7 +199,7 @@ public sealed class CrashableDisk : IDisk
         (_readsUntilFailure, Calls) = (until, calls);
     }
 
-    /// <summary>Takes back a failure of a sync that has not come yet.</summary>
+    /// <summary>Cancels a scheduled sync failure.</summary>
     public void HealSyncs() => _syncsUntilFailure = int.MaxValue;
 
     /// <summary>Memory taken by file contents; zero pages take none.</summary>

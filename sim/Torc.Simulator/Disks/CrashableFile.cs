@@ -3,7 +3,9 @@ using Torc.Storage.Disk;
 
 namespace Torc.Simulator.Disks;
 
-/// <summary>A handle of a file of a <see cref="CrashableDisk"/>; dead after the disk crashed or restarted.</summary>
+/// <summary>
+/// A handle to a file on a <see cref="CrashableDisk"/>. It becomes invalid when the disk crashes or restarts.
+/// </summary>
 internal sealed class CrashableFile : IDiskFile
 {
     private readonly CrashableDisk _disk;

@@ -1,6 +1,6 @@
 namespace Torc.Simulator.Disks;
 
-/// <summary>How often a disk was asked for what; counts from the making of the disk on.</summary>
+/// <summary>Counts the operations on a disk since it was created.</summary>
 public readonly record struct DiskCalls(
     long Reads,
     long Writes,

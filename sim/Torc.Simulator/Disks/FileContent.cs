@@ -1,8 +1,8 @@
 namespace Torc.Simulator.Disks;
 
 /// <summary>
-/// A write or change of length that is not synced. <see cref="Data"/> null means zeros over
-/// [Offset, Offset + ByteCount): zero fills take no memory.
+/// An unsynced write or length change. A null <see cref="Data"/> stands for zeros in [Offset, Offset + ByteCount), so
+/// that zero fills take no memory.
 /// </summary>
 internal sealed record UnsyncedChange(long Sequence, long Offset, long ByteCount, byte[]? Data, long LengthAfter)
 {
@@ -22,14 +22,18 @@ internal sealed record UnsyncedChange(long Sequence, long Offset, long ByteCount
 }
 
 /// <summary>
-/// What is behind a file name (an inode): the bytes that a running process sees, the bytes that survive any power loss,
-/// and the changes in between in order. Invariants: a page in the dirty set is owned by the live side alone and
-/// may be written in place, every other page array is frozen; durable pages + unsynced changes in order = live pages,
-/// unless a sync failed (then the changes of that time are live only, as on Linux, where a failed fsync marks the pages clean).
+/// The contents of a simulated file, like an inode: the live pages that a process sees, the durable pages that survive
+/// a power loss, and the ordered list of unsynced changes.
+/// A dirty page belongs only to the live pages and may be written in place; all other pages may be shared and are
+/// immutable. Applying the unsynced changes to the durable pages yields the live pages, except after a failed sync. The
+/// changes that it covered then exist only in the live pages, as on Linux, where a failed fsync marks pages clean.
 /// </summary>
 internal sealed class FileContent
 {
-    /// <summary>Changes of a file of one page that wait for a sync: of one that is written over and over the operating system writes back in between.</summary>
+    /// <summary>
+    /// A single-page file is synced automatically after this many unsynced changes, because an operating system
+    /// eventually writes back a page that is rewritten constantly.
+    /// </summary>
     private const int UnsyncedOfPageMax = 64;
 
     private readonly HashSet<long> _dirty = [];
@@ -59,7 +63,7 @@ internal sealed class FileContent
 
     public IReadOnlyList<UnsyncedChange> Unsynced => _unsynced;
 
-    /// <summary>Handles that keep an unlinked file's space taken.</summary>
+    /// <summary>The number of open handles. An unlinked file uses disk space until its last handle is closed.</summary>
     public int OpenHandles { get; set; }
 
     public bool IsLinked { get; set; } = true;
@@ -96,7 +100,10 @@ internal sealed class FileContent
         ForgetUnsynced();
     }
 
-    /// <summary>A sync failed: what was unsynced stays visible and never becomes durable by a later sync.</summary>
+    /// <summary>
+    /// Marks all changes as clean. After a failed sync, they stay readable, but a later sync does not make them
+    /// durable.
+    /// </summary>
     public void ForgetUnsynced()
     {
         _dirty.Clear();

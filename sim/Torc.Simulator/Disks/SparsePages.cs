@@ -3,9 +3,9 @@ using Torc.Base;
 namespace Torc.Simulator.Disks;
 
 /// <summary>
-/// Pages of a file; an absent page is all zeros, so that a preallocated segment costs nothing. Page arrays are shared
-/// between the live file, its durable image and crash images: whoever writes a page must own it
-/// (<see cref="FileContent"/> keeps the owned ones).
+/// The pages of a file. A missing page reads as zeros, so a preallocated file takes no memory. Pages are shared between
+/// the live file, its durable state and crash images, and must be copied before they are written.
+/// <see cref="FileContent"/> tracks which pages it has already copied.
 /// </summary>
 internal sealed class SparsePages
 {
@@ -20,14 +20,14 @@ internal sealed class SparsePages
     /// <summary>Number of pages that take memory.</summary>
     public int Count => _pages.Count;
 
-    /// <summary>Same pages, own table.</summary>
+    /// <summary>Returns a shallow copy, which shares the page arrays.</summary>
     public SparsePages Share() => new(new Dictionary<long, byte[]>(_pages));
 
     public byte[]? Find(long page) => _pages.GetValueOrDefault(page);
 
     public bool Contains(long page) => _pages.ContainsKey(page);
 
-    /// <summary>Sets or (null) drops a page.</summary>
+    /// <summary>Sets a page, or removes it if <paramref name="bytes"/> is null.</summary>
     public void Set(long page, byte[]? bytes)
     {
         if (bytes is null)
@@ -50,7 +50,7 @@ internal sealed class SparsePages
         }
     }
 
-    /// <summary>Zeros everything at or after the offset, on own copies.</summary>
+    /// <summary>Zeros everything from the offset on, without modifying shared page arrays.</summary>
     public void ClearFrom(long offset)
     {
         (long boundary, int start, _) = Piece(offset, 1);
@@ -69,7 +69,10 @@ internal sealed class SparsePages
         }
     }
 
-    /// <summary>The page of an offset, the place in it, and how many of <paramref name="wanted"/> bytes are in that page.</summary>
+    /// <summary>
+    /// Returns the page that contains an offset, the position within that page, and how many of the
+    /// <paramref name="wanted"/> bytes the page holds.
+    /// </summary>
     public static (long Page, int Start, int Count) Piece(long offset, long wanted)
     {
         Check.That(offset >= 0);

@@ -12,16 +12,18 @@ internal enum Outage
 {
     PowerLoss,
 
-    /// <summary>It is cut off, and reconnects just as the failover begins.</summary>
+    /// <summary>The data center is cut off, and reconnects just as the failover begins.</summary>
     ShortCut,
 
-    /// <summary>It is cut off, and keeps serving local consistency levels.</summary>
+    /// <summary>The data center is cut off, and keeps serving local consistency levels.</summary>
     Cut,
 
-    /// <summary>It also takes over the votes, and admits a node.</summary>
+    /// <summary>
+    /// The data center is cut off, makes its own nodes the voters, and admits a node, so that its cluster maps diverge.
+    /// </summary>
     CutWithOwnMaps,
 
-    /// <summary>It declares the other side lost.</summary>
+    /// <summary>The data center is cut off, and each side declares the other lost.</summary>
     Mutual,
 }
 
@@ -32,19 +34,22 @@ internal sealed record FailoverPlan(ulong Seed)
 
     public int ReplicasPerSite { get; init; } = 3;
 
-    /// <summary>Data center 0 starts with the majority of the voters.</summary>
+    /// <summary>The data center that is declared lost. Data center 0 starts with the majority of the voters.</summary>
     public int LostSite { get; init; }
 
     public Outage Outage { get; init; }
 
-    /// <summary>One way, between the data centers.</summary>
+    /// <summary>The one-way network delay between the data centers.</summary>
     public long DelayMicros { get; init; } = 1_000;
 
     public int Shards { get; init; } = 1;
 
     public bool UsesLinksOnDemand { get; init; }
 
-    /// <summary>Repair is slow, so that it does not do the work of the failover's merge in advance.</summary>
+    /// <summary>
+    /// The cluster's settings. Anti-entropy is throttled, so that the replicas still differ when the failover has to
+    /// merge them.
+    /// </summary>
     internal RunSettings Settings => LoadedCluster.Calm with
     {
         Nodes = 2 * NodesPerSite,
@@ -59,7 +64,9 @@ internal sealed record FailoverPlan(ulong Seed)
         DiskMicrosMean = 500,
     };
 
-    /// <summary>Consecutive seeds cover every outage of both data centers.</summary>
+    /// <summary>
+    /// Generates the plan for a seed. Consecutive seeds cover every kind of outage in both data centers.
+    /// </summary>
     public static FailoverPlan Draw(ulong seed)
     {
         SeededRandom random = new SeededRandom(seed).Fork("failover plan");

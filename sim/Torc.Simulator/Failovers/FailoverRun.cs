@@ -30,7 +30,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
 
     private List<SimulatedMachine> Lost => sites.Lost;
 
-    /// <summary>Whether only these runs stage the defect.</summary>
+    /// <summary>Returns whether the defect can only be exercised by failover runs.</summary>
     public static bool Stages(Defect defect) => defect is >= Defect.MergeSkipped and <= Defect.FailbackKeepsData;
 
     public static (bool HasPassed, string Report) Run(ulong seed, Defect defect = Defect.None)
@@ -77,7 +77,10 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
 
     private string? AskForFailover() => sites.Ask(Survivors[0], TwoSites.FailoverAt(Survivors[0], sites.LostName));
 
-    /// <summary>Usually isolates all survivors but the first beforehand, so that only it has the last writes.</summary>
+    /// <summary>
+    /// Cuts off the lost data center. Usually, all survivors but the first are isolated beforehand, so that only one
+    /// survivor has the latest writes.
+    /// </summary>
     private void BeginOutage()
     {
         if (_random.Chance(0.8))
@@ -97,7 +100,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         _clients.Targets = plan.Outage == Outage.Mutual ? Survivors : [.. Survivors, .. Lost];
         sites.Await("the outage is noticed", () => DataCentreOutage.Unreachable(Survivors[0].Host!.Node.View).Any());
         foreach (SimulatedMachine machine in Survivors.Skip(1).Where(_ => _random.Chance(0.7)))
-            Restart(machine); // drops the messages that wait behind the cut
+            Restart(machine); // Drops the messages that are queued on the cut links.
         sites.Heal(Survivors, Survivors);
     }
 

@@ -6,8 +6,9 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Failovers;
 
 /// <summary>
-/// Clients that write at QUORUM. Every write leaves a numbered receipt, so an audit can tell exactly which writes took
-/// effect. Transactions and scripts also move money between untagged accounts, which the receipts must explain.
+/// Clients that write at QUORUM. Every write stores its ID as a receipt, so an audit can determine exactly which writes
+/// took effect. Transactions and scripts also move money between accounts in different partitions, and the balances
+/// must match the receipts.
 /// </summary>
 internal sealed class ReceiptClients(TwoSites sites) : PacedClients
 {
@@ -25,7 +26,9 @@ internal sealed class ReceiptClients(TwoSites sites) : PacedClients
         Refused,
     }
 
-    /// <summary>The machines whose replies count.</summary>
+    /// <summary>
+    /// The machines that clients connect to. A late reply from any other machine counts as an unknown outcome.
+    /// </summary>
     public IReadOnlyList<SimulatedMachine> Targets { get; set; } = [.. sites.Cluster.Machines.All];
 
     public long PauseMeanMicros { get; set; } = 20_000;

@@ -10,7 +10,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Failovers;
 
-/// <summary>A cluster in two data centers, and an operator's tools. A wait that never ends throws.</summary>
+/// <summary>
+/// A simulated cluster in two data centers, with helpers for an operator's actions. Waits throw if they time out.
+/// </summary>
 internal sealed class TwoSites : IDisposable
 {
     private const long PatienceMicros = 90_000_000, ReplyMicrosMax = 10_000_000;
@@ -63,7 +65,7 @@ internal sealed class TwoSites : IDisposable
             throw new InvariantException($"timed out waiting until {what}");
     }
 
-    /// <summary>Repeats an attempt until it returns no problem.</summary>
+    /// <summary>Repeats an attempt until it returns null instead of an error message.</summary>
     public void Retry(string what, Func<string?> attempt)
     {
         long deadline = Cluster.Queue.NowMicros + PatienceMicros;
@@ -89,14 +91,16 @@ internal sealed class TwoSites : IDisposable
         void End(RespValue[]? received) => (replies, hasEnded) = (received, true);
     }
 
-    /// <summary>Does not wait for the outcome.</summary>
+    /// <summary>Submits an operator request to a node, without waiting for the outcome.</summary>
     public void Submit(SimulatedMachine machine, OperatorRequest operation)
     {
         var request = new ClusterRequest(++_requests, operation);
         machine.Host!.ControlTurn((control, outbox) => control.Ask(request, machine.Host.Now, outbox));
     }
 
-    /// <summary>Returns the refusal, or null if the request was decided.</summary>
+    /// <summary>
+    /// Submits an operator request and waits for the decision. Returns the reason for a refusal, or null on success.
+    /// </summary>
     public string? Ask(SimulatedMachine machine, OperatorRequest operation)
     {
         Submit(machine, operation);

@@ -3,8 +3,9 @@ using Torc.Base;
 namespace Torc.Simulator.Faults;
 
 /// <summary>
-/// A schedule for three nodes. Nodes 0 and 1 cannot reach each other, so both coordinate through node 2, the bridge.
-/// The bridge fails at regular intervals, and node 0 cannot reach it from just before until well after that.
+/// A fault schedule for three nodes. Nodes 0 and 1 cannot reach each other, so each needs node 2, the bridge, for a
+/// quorum. The bridge fails at regular intervals. Node 0 is cut off from it from just before each failure until well
+/// after its restart, so node 1 always reaches the restarted bridge first.
 /// </summary>
 internal static class BridgeFaults
 {
@@ -13,7 +14,7 @@ internal static class BridgeFaults
     private const int Bridge = 2;
     private const long DownMicros = 10_000;
 
-    /// <summary>By then the cluster has formed and all copies are complete.</summary>
+    /// <summary>The time of the first fault, by which the cluster has formed and all replicas are in sync.</summary>
     private const long StartMicros = 1_000_000;
 
     public static IReadOnlyList<Fault> Plan(FaultOptions options, SeededRandom random, long durationMicros)

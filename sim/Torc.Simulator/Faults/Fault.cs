@@ -7,7 +7,7 @@ public enum FaultKind
     /// <summary>The process is killed and started again later.</summary>
     Kill,
 
-    /// <summary>The process is asked to end, does so cleanly, and is started again later.</summary>
+    /// <summary>The process shuts down gracefully, and is started again later.</summary>
     Stop,
 
     /// <summary>One machine loses power.</summary>
@@ -19,41 +19,44 @@ public enum FaultKind
     /// <summary>A machine comes back with empty disks.</summary>
     Wipe,
 
-    /// <summary>A process does nothing for a while (SIGSTOP, a long collection, a migrating virtual machine).</summary>
+    /// <summary>A process freezes for a while, as in a SIGSTOP, a long GC pause or a VM migration.</summary>
     Pause,
 
-    /// <summary>Nothing gets from one node to another; the other direction works.</summary>
+    /// <summary>Traffic from one node to another is blocked, while the other direction still works.</summary>
     CutOneWay,
     CutBothWays,
 
     /// <summary>A node loses all its peers; clients still reach it.</summary>
     Isolate,
 
-    /// <summary>A link comes and goes.</summary>
+    /// <summary>A link repeatedly fails and recovers.</summary>
     Flap,
     SlowLink,
 
-    /// <summary>Connections of a node break, with what is under way.</summary>
+    /// <summary>Some of a node's connections break, and their in-flight data is lost.</summary>
     BreakConnections,
     ClockJump,
     DiskFull,
     SyncFailure,
     ReadFailure,
 
-    /// <summary>Bits on a disk turn.</summary>
+    /// <summary>Random bits on a disk are flipped.</summary>
     FlipBits,
 
-    /// <summary>A machine's disks answer late.</summary>
+    /// <summary>A machine's disks have extra latency.</summary>
     SlowDisk,
 }
 
-/// <summary>One thing that goes wrong. <see cref="Seed"/> gives it random numbers of its own, so that leaving others out does not change it.</summary>
+/// <summary>
+/// A scheduled fault. It has its own <see cref="Seed"/>, so that it stays the same when other faults are dropped to
+/// shrink a failing run.
+/// </summary>
 public sealed record Fault(int Number, FaultKind Kind, long AtMicros, long DurationMicros, int Node, int OtherNode, ulong Seed)
 {
     public override string ToString() =>
         $"{Number}: {AtMicros / 1e6:F3} s {Kind} node {Node}, other {OtherNode}, for {DurationMicros / 1e6:F3} s";
 
-    /// <summary>The faults of a run, in order of time.</summary>
+    /// <summary>Generates the faults of a run, in chronological order.</summary>
     public static IReadOnlyList<Fault> Plan(FaultOptions options, SeededRandom random, int nodes, long durationMicros)
     {
         if (options.TargetsBridge)

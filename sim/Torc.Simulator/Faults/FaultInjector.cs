@@ -12,8 +12,9 @@ using Torc.Storage.Disk;
 namespace Torc.Simulator.Faults;
 
 /// <summary>
-/// Makes faults happen and undoes them. Wipes and flipped bits come only while no node lacks data, since two losses at
-/// once excuse everything; what may really be lost goes into the log of losses, which the checkers read.
+/// Injects scheduled faults, and later heals them. Faults that may destroy data are recorded in the
+/// <see cref="DataLossLog"/> for the checkers. A disk is wiped or corrupted only while no other node is missing data,
+/// because after two simultaneous losses the checkers would have to accept any lost write.
 /// </summary>
 internal sealed class FaultInjector(
     RunSettings settings, EventQueue queue, SimulatedNetwork network, Machines machines, DataLossLog losses)
@@ -26,13 +27,13 @@ internal sealed class FaultInjector(
     private readonly SortedSet<int> _corrupted = [];
     private bool _healed;
 
-    /// <summary>The most any wall clock was wrong so far, in milliseconds.</summary>
+    /// <summary>The largest error of any wall clock so far.</summary>
     public long ClockErrorMsMax { get; private set; }
 
     /// <summary>Faults that happened, by kind.</summary>
     public SortedDictionary<FaultKind, int> Counts { get; } = [];
 
-    /// <summary>The wipes that were not skipped for fear of losing data.</summary>
+    /// <summary>The number of wipes that were carried out, excluding those that were skipped as unsafe.</summary>
     public int WipedMachines { get; private set; }
 
     public void Schedule(IEnumerable<Fault> faults)
@@ -58,17 +59,22 @@ internal sealed class FaultInjector(
         }
     }
 
-    /// <summary>Takes note of how wrong the clocks are; called before and after each change, so that drift is seen too.</summary>
+    /// <summary>
+    /// Updates <see cref="ClockErrorMsMax"/>. Called before and after each clock change, so that accumulated drift is
+    /// included.
+    /// </summary>
     public void ObserveClocks()
     {
         foreach (SimulatedMachine machine in machines.All)
             ClockErrorMsMax = Math.Max(ClockErrorMsMax, Math.Abs(machine.Clock.ErrorMs - machine.KnownClockErrorMs) + 1);
     }
 
-    /// <summary>Whether a node's disk holds bits that were turned, so that its losses never end.</summary>
+    /// <summary>
+    /// Returns whether bits were flipped on a node's disk. Such a node counts as missing data for the rest of the run.
+    /// </summary>
     public bool IsCorrupted(int node) => _corrupted.Contains(node);
 
-    /// <summary>The numbers of a planned fault's nodes count those that are in service by then.</summary>
+    /// <summary>Starts a fault. Its node numbers are indexes into the machines that are currently in service.</summary>
     private void Begin(Fault planned)
     {
         if (_healed)
@@ -122,7 +128,10 @@ internal sealed class FaultInjector(
         }
     }
 
-    /// <summary>Checkpoints and sweeps are so short that a crash at a random time would rarely meet one.</summary>
+    /// <summary>
+    /// Returns whether to delay a crash until the machine checkpoints or garbage collects a paged collection. Those
+    /// tasks are so short that a crash at a random time would rarely interrupt them.
+    /// </summary>
     private bool WaitsForPaging(Fault fault, SimulatedMachine machine) => settings.Paging.AimsCrashes
         && fault.Kind is FaultKind.Kill or FaultKind.PowerLoss or FaultKind.PowerLossEverywhere
         && queue.NowMicros < fault.AtMicros + AimMicrosMax && machine.Host is { } host
@@ -177,7 +186,7 @@ internal sealed class FaultInjector(
                 Undo(fault, machine.Start);
                 break;
             case FaultKind.ReadFailure:
-                // An only copy is lost when it cannot be read however often that is tried.
+                // With a single replica, fail only one read, because a record is lost if all retries fail too.
                 disk.FailNextReads(settings.ReplicationFactor > 1 ? 1 + random.Below(FailingReadsMax) : 1, random.Below(5));
                 break;
             case FaultKind.SlowDisk:
@@ -210,7 +219,10 @@ internal sealed class FaultInjector(
         Undo(fault, machine.Start);
     }
 
-    /// <summary>Turned bits lose what they hit until it is found and repaired, which nobody sees from outside: to the end of the run.</summary>
+    /// <summary>
+    /// Corrupts a random file. The simulator cannot observe when the damage has been found and repaired, so the node
+    /// counts as missing data for the rest of the run.
+    /// </summary>
     private void FlipBits(SimulatedMachine machine, CrashableDisk disk, SeededRandom random)
     {
         DiskFileInfo[] files = [.. disk.List().Where(file => file.Length > 0)];
@@ -281,7 +293,10 @@ internal sealed class FaultInjector(
         disk.HealSyncs();
     }
 
-    /// <summary>A process that was about to end when all was healed ends only now.</summary>
+    /// <summary>
+    /// Restarts a machine after a graceful shutdown. If all faults were healed during the shutdown, it restarts
+    /// immediately.
+    /// </summary>
     private void StartAfter(Fault fault, SimulatedMachine machine)
     {
         if (_healed)

@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Simulator.Faults;
 
-/// <summary>How often which faults come.</summary>
+/// <summary>Which faults a run injects, and how often.</summary>
 public sealed record FaultOptions
 {
     public static FaultOptions None { get; } = new() { Kinds = [] };
@@ -13,13 +13,18 @@ public sealed record FaultOptions
     /// <summary>Mean time between two faults, in microseconds.</summary>
     public long IntervalMeanMicros { get; init; } = 3_000_000;
 
-    /// <summary>Longest a fault lasts, in microseconds.</summary>
+    /// <summary>The maximum duration of a fault.</summary>
     public long DurationMicrosMax { get; init; } = 10_000_000;
 
-    /// <summary>The kinds that this run has; most runs have only some, so that each gets its turn at being frequent.</summary>
+    /// <summary>
+    /// The kinds of fault in this run. Most runs use a subset, so that each kind is frequent in some runs.
+    /// </summary>
     public IReadOnlyList<FaultKind> Kinds { get; init; } = Enum.GetValues<FaultKind>();
 
-    /// <summary>The same of a kill, where that is to be shorter.</summary>
+    /// <summary>
+    /// The maximum time for which a killed process stays down, if that should be less than
+    /// <see cref="DurationMicrosMax"/>.
+    /// </summary>
     public long KillMicrosMax { get; init; } = long.MaxValue;
 
     /// <summary>Faults follow the schedule of <see cref="BridgeFaults"/> instead of a random one.</summary>

@@ -3,8 +3,8 @@ using Torc.Simulator.Checkers;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// Pairs the entries of the full feed with the changes that clients have sent. An acknowledged change has one entry, a
-/// refused one has none, and one with an unknown outcome has at most one.
+/// Matches the entries of the full change feed, which retains all history, with the changes that clients have sent. An
+/// acknowledged change must have one entry, a refused change none, and a change with an unknown outcome at most one.
 /// </summary>
 internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<string, ReadEntry> entriesByKey)
 {
@@ -12,7 +12,9 @@ internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<
 
     private readonly List<Violation> _violations = [];
 
-    /// <summary>The changes whose entries were found by their tokens.</summary>
+    /// <summary>
+    /// The changes that were matched to an entry by their token, the unique value that they wrote or removed.
+    /// </summary>
     public Dictionary<SentChange, ReadEntry> Identified { get; } = [];
 
     public List<Violation> Check()
@@ -38,7 +40,7 @@ internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<
         first.Number < second.Number && (first.Write == second.Write || (first.Outcome == OperationOutcome.Done
             && (first.Write.Client == second.Write.Client || first.Write.AnsweredMicros < second.Write.SentMicros)));
 
-    /// <summary>Returns the entries of commands that no token identifies.</summary>
+    /// <summary>Matches entries to changes by token, and returns the entries that remain unmatched.</summary>
     private List<ReadEntry> Identify(IEnumerable<SentChange> sent, IEnumerable<ReadEntry> entries)
     {
         ILookup<(string, string?), SentChange> byToken = sent.Where(static change => change.Token is not null)
@@ -58,7 +60,10 @@ internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<
         return others;
     }
 
-    /// <summary>A truncated entry fits any change with its event, so such entries are used last.</summary>
+    /// <summary>
+    /// Matches the remaining changes and entries by event name. A truncated entry has no values and can match any
+    /// change with its event, so such entries are used last.
+    /// </summary>
     private void Count(IEnumerable<SentChange> sent, List<ReadEntry> entries)
     {
         entries = [.. entries.OrderBy(static entry => entry.IsTruncated)];

@@ -4,8 +4,9 @@ using Torc.Simulator.Checkers;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// Checks that consumers read every entry or get an error. The short feed no longer has its history at the end, so its
-/// consumers are compared with each other, and key by key with the full feed.
+/// Checks that change feed consumers either read every entry or get an error. The "full" feed retains all history. The
+/// "short" feed has trimmed its history by the end of the run, so its consumers are compared with each other, and key
+/// by key with the full feed.
 /// </summary>
 internal sealed class ConsumerChecker(IReadOnlyList<FeedConsumer> consumers, FeedAudit audit)
 {
@@ -54,7 +55,10 @@ internal sealed class ConsumerChecker(IReadOnlyList<FeedConsumer> consumers, Fee
         return skipped is not null ? $"silently skipped {skipped}" : isShort ? CompareWithFullFeed(session) : null;
     }
 
-    /// <summary>A dropped feed takes its groups with it, and its successor has no streams while it starts.</summary>
+    /// <summary>
+    /// Returns whether an error is expected after a feed is trimmed or dropped. Dropping a feed deletes its consumer
+    /// groups, and a recreated feed has no streams until it has started.
+    /// </summary>
     private static bool IsAboutLostHistory(string error) => error.Split(' ')[0] is "FEEDGAP" or "NOGROUP" or "UNBLOCKED"
         || error.EndsWith("wait until the feed has started", StringComparison.Ordinal);
 

@@ -3,12 +3,12 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Feeds;
 
-/// <summary>Reads the feeds and the covered keys after the faults have ended.</summary>
+/// <summary>Reads the change feeds, and the keys that they cover, after the faults have ended.</summary>
 internal sealed class FeedAudit(FeedCaller caller)
 {
     private const int KeysPerCall = 16;
 
-    /// <summary>The entries of the full feed, by the key of their stream.</summary>
+    /// <summary>The entries of the feed that retains all history, by stream key.</summary>
     public Dictionary<string, ReadEntry[]> Streams { get; } = [];
 
     public ILookup<string, ReadEntry> EntriesByKey =>
@@ -17,7 +17,7 @@ internal sealed class FeedAudit(FeedCaller caller)
     /// <summary>The elements of each key, named as in a <see cref="ReadEntry"/>.</summary>
     public Dictionary<string, Dictionary<string, string>> Values { get; } = [];
 
-    /// <summary>Null if the short feed does not exist.</summary>
+    /// <summary>The last entry ID of the short-retention feed, or null if that feed does not exist.</summary>
     public StreamId? ShortLastId { get; private set; }
 
     public List<string> Errors { get; } = [];

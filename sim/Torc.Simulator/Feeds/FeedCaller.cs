@@ -5,7 +5,9 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Feeds;
 
-/// <summary>Repeats a command, on any node, until it gets a reply that no fault explains.</summary>
+/// <summary>
+/// A client connection that retries commands on random nodes until they get a reply other than a transient error.
+/// </summary>
 internal sealed class FeedCaller(
     CallerContext context, int client, SeededRandom random, ConsistencyLevel level = ConsistencyLevel.Quorum)
 {

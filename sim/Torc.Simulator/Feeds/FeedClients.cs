@@ -15,7 +15,9 @@ internal sealed class FeedClients(FeedWorkload workload, CallerContext context, 
     private const int DrainInvariant = 32, ViolationsPerCheckerMax = 2, Audits = 7;
     private const long FirstAuditMicros = 400_000, SlowPauseMicros = 500_000;
 
-    /// <summary>If faults delay the feed until they end, the writers continue for this long after its start.</summary>
+    /// <summary>
+    /// If the feed starts only after the faults have ended, the writers continue for this long after its start.
+    /// </summary>
     private const long LateWritesMicros = 500_000;
 
     private readonly FeedWriters _writers = new(workload, context, random.Fork("writers"));
@@ -51,8 +53,8 @@ internal sealed class FeedClients(FeedWorkload workload, CallerContext context, 
     }
 
     /// <summary>
-    /// Repeats the audit at growing intervals while it finds something, because entries, expiries and consumers may
-    /// still be on their way. That hides no wrong entry, because the full feed only grows.
+    /// Audits the feeds, and retries with backoff while there are violations, because entries, expiries and consumers
+    /// may still be lagging. Retrying cannot hide a wrong entry, because the full feed is never trimmed.
     /// </summary>
     public void BeginCheck(int attempt = 0) => _auditor.After(FirstAuditMicros << Math.Max(attempt - 1, 0), () =>
     {
@@ -79,7 +81,7 @@ internal sealed class FeedClients(FeedWorkload workload, CallerContext context, 
         string command = $"TORC.FEED CREATE {FeedWorkload.FullFeed} {options}{(HasSnapshot ? " SNAPSHOT" : "")}";
         _operator.Call(command.Split(' '), reply =>
         {
-            // If the OK was lost, only the maps tell when it would have come.
+            // If the OK reply was lost, only the members' cluster maps show whether the feed has started.
             if (Succeeded(reply, "already exists") || machines.Members.All(HasFullFeed))
                 OnStarted();
             else

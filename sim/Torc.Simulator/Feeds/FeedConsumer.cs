@@ -4,20 +4,25 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Feeds;
 
-/// <summary>What a consumer has read from one position on, until an error told it to start again.</summary>
+/// <summary>
+/// The entries that a consumer has read from a starting position, until an error forced it to start over.
+/// </summary>
 internal sealed class ConsumerSession(StreamId start)
 {
     public StreamId Start { get; } = start;
 
-    /// <summary>The highest ID that it has read.</summary>
+    /// <summary>The highest entry ID that the consumer has read.</summary>
     public StreamId Position { get; set; } = start;
 
     public Dictionary<StreamId, ReadEntry> Entries { get; } = [];
 
-    /// <summary>The error that ended it.</summary>
+    /// <summary>The error that ended the session, if any.</summary>
     public string? Error { get; set; }
 
-    /// <summary>A group's reply was lost, and the session may have ended before it read the pending entries.</summary>
+    /// <summary>
+    /// Whether entries may legitimately be missing, because an XREADGROUP reply was lost and the session may have ended
+    /// before it reread the pending entries.
+    /// </summary>
     public bool MayHaveHoles { get; set; }
 
     /// <summary>An entry that was delivered as new although it was not.</summary>
@@ -78,7 +83,10 @@ internal sealed class FeedConsumer(string feed, int stream, FeedCaller caller, S
             Pause(Read);
         });
 
-    /// <summary>A call that was given up can run at any later time, so pending entries are read repeatedly.</summary>
+    /// <summary>
+    /// Reads the group's new or pending entries. A call that timed out may still run later and make entries pending, so
+    /// the pending entries are reread regularly.
+    /// </summary>
     private void ReadGroup(bool isPending) => Call(
         ["XREADGROUP", "GROUP", Group, "c", "COUNT", Count, "BLOCK", BlockMs, "STREAMS", Stream, isPending ? "0" : ">"],
         reply =>

@@ -15,7 +15,7 @@ public sealed class FeedCoverage
             Add(name, count);
     }
 
-    /// <summary>One line for all names with the same first word.</summary>
+    /// <summary>Formats the counts, grouped into lines by the first word of their names.</summary>
     public override string ToString() => string.Join('\n',
         from count in _counts
         let words = count.Key.Split(' ', 2)

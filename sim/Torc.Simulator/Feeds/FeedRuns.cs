@@ -15,17 +15,22 @@ using Torc.Storage;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// Short runs with change feeds and frequent faults. No fault in them may lose acknowledged data, so the checkers
-/// excuse nothing.
+/// Generates the settings of short runs with change feeds and frequent faults. These runs avoid faults that could
+/// destroy acknowledged data, so the checkers treat every loss as a violation.
 /// </summary>
 public static class FeedRuns
 {
     public const double Minutes = 0.1;
 
-    /// <summary>A feed can only start while all nodes are up, so the cluster gets time to form.</summary>
+    /// <summary>
+    /// Faults start late, because a feed can only start once the cluster has formed and all nodes are up.
+    /// </summary>
     private const long FirstFaultMicros = 1_000_000;
 
-    /// <summary>Together they limit the size of a stream that is not paged yet, which the full feed must fit.</summary>
+    /// <summary>
+    /// These sizes limit how large a stream can grow before it is paged, and must leave room for the feed that retains
+    /// all entries.
+    /// </summary>
     private const int SegmentBytesMin = 1 << 16, ChunkBytes = 4 << 10;
 
     private static readonly FaultKind[] Kinds =
@@ -35,7 +40,7 @@ public static class FeedRuns
         FaultKind.SlowLink, FaultKind.BreakConnections, FaultKind.ClockJump, FaultKind.SyncFailure, FaultKind.DiskFull,
     ];
 
-    /// <summary>Whether only these runs stage the defect.</summary>
+    /// <summary>Returns whether the defect can only be exercised by feed runs.</summary>
     public static bool Stages(Defect defect) => defect is >= Defect.ChangeNotCaptured and <= Defect.DropLeavesOutboxes;
 
     public static RunSettings Draw(ulong seed, Defect provoked = Defect.None)
@@ -130,7 +135,8 @@ public static class FeedRuns
                 SnapshotMicros = random.Between(900_000, 2_000_000),
             },
         },
-        // Two hot keys stay writable while their stream is down, so their outboxes fill up.
+        // Two hot keys stay writable while the node with their feed's stream is down, so undelivered entries pile up in
+        // their outbox rows.
         2 => settings with
         {
             Nodes = 3,
@@ -172,7 +178,10 @@ public static class FeedRuns
         };
     }
 
-    /// <summary>Their checkers show that commands keep their guarantees while a feed starts, runs and ends.</summary>
+    /// <summary>
+    /// Adds another workload, whose checkers verify that commands keep their guarantees while a feed starts, runs and
+    /// ends.
+    /// </summary>
     private static RunSettings WithOtherClients(RunSettings settings, SeededRandom random) => random.Below(6) switch
     {
         0 => settings with { Workload = new WorkloadOptions { Clients = 3, Keys = 2, PauseMeanMicros = 100_000 } },
@@ -180,7 +189,8 @@ public static class FeedRuns
         _ when settings.Paging.IsAny =>
             settings with { Paging = settings.Paging with { Clients = 3, PauseMeanMicros = 80_000 } },
         2 => settings with { Pipelines = new PipelineWorkload() },
-        // In a linearizable database, the relay holds outboxes, which can cost a blocked client its turn.
+        // Not in a linearizable database. There, the feed's relay reserves outbox rows while it moves their entries,
+        // which can make a blocked client lose its place in the queue.
         3 when !settings.HasPolicies =>
             settings with { Waits = new WaitWorkload { PauseMeanMicros = 200_000 }, Queues = new QueueWorkload() },
         _ => settings with

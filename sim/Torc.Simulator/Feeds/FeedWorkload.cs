@@ -4,8 +4,8 @@ using Torc.Core.Feeds;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// The feeds of a run and their clients. The full feed has old and new values, and retains everything. The short feed
-/// overlaps it, retains little, and is dropped and created again.
+/// The settings of a run's change feeds and their clients. The "full" feed records old and new values, and retains
+/// every entry. The "short" feed covers the same keys with a short retention, and is repeatedly dropped and recreated.
 /// </summary>
 public sealed record FeedWorkload
 {
@@ -15,7 +15,9 @@ public sealed record FeedWorkload
 
     public long PauseMeanMicros { get; init; } = 60_000;
 
-    /// <summary>The letters of <see cref="WriteDraws.Families"/> that are in use. Fewer mean more contention.</summary>
+    /// <summary>
+    /// The data types in use, as letters from <see cref="WriteDraws.Families"/>. Fewer types cause more contention.
+    /// </summary>
     public string Families { get; init; } = WriteDraws.Families;
 
     /// <summary>Keys get new names this often, so that later writes do not hide a missing change.</summary>
@@ -24,7 +26,10 @@ public sealed record FeedWorkload
     /// <summary>The share of writers that use ONE or ALL instead of QUORUM.</summary>
     public double OtherLevelShare { get; init; }
 
-    /// <summary>When the full feed is created with a snapshot. With 0, it has none, and writers wait for it.</summary>
+    /// <summary>
+    /// The time at which the full feed is created with an initial snapshot. If 0, the feed has no snapshot, and the
+    /// writers wait until it has started.
+    /// </summary>
     public long SnapshotMicros { get; init; }
 
     /// <summary>If set, some strings are this long, which is too long for an entry and for a log record.</summary>

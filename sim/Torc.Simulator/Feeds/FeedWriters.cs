@@ -7,7 +7,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Feeds;
 
-/// <summary>Clients that write covered keys in every <see cref="WriteForm"/>, and record the outcomes.</summary>
+/// <summary>
+/// Clients that write the keys that a change feed covers, in every <see cref="WriteForm"/>, and record the outcomes.
+/// </summary>
 internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, SeededRandom random) : PacedClients
 {
     private const int FirstClient = 3_100, RetriesMax = 3;
@@ -89,7 +91,10 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
         };
     }
 
-    /// <summary>Sometimes the client hangs up at about the time of the commit.</summary>
+    /// <summary>
+    /// Sends the writes. Sometimes the client disconnects at about the time of the commit, which leaves the outcome
+    /// unknown.
+    /// </summary>
     private void Send(Client client, SentWrite[] writes) => client.Caller.Connect(FeedCaller.PatienceMicros, () =>
     {
         bool hangsUp = client.Random.Chance(writes[0].Form == WriteForm.Request ? 0.3 : 0.02);

@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Feeds;
 
-/// <summary>A feed entry as a client has read it. A string counts as one element with an empty name.</summary>
+/// <summary>
+/// A change feed entry that a client has read. Values are maps of named elements, and a string is a single element with
+/// an empty name.
+/// </summary>
 internal sealed class ReadEntry(RespValue reply)
 {
     private readonly Dictionary<string, string> _fields = PairsOf(reply.Items[1]);
@@ -25,7 +28,9 @@ internal sealed class ReadEntry(RespValue reply)
 
     public bool IsExpiry => Event is "expired" or "hexpired";
 
-    /// <summary>The old and new elements are the entire values.</summary>
+    /// <summary>
+    /// Whether <see cref="Old"/> and <see cref="New"/> are the entire values, not just the changed elements.
+    /// </summary>
     public bool IsWhole => Type is "string" or "none" || _fields.ContainsKey("reset");
 
     public Dictionary<string, string> Old => field ??= Elements("old");

@@ -4,8 +4,8 @@ using Elements = System.Collections.Generic.Dictionary<string, string>;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// Replays the entries of each key. Every old value must be what the earlier entries have left, and the last entry must
-/// leave what the store has.
+/// Replays each key's change feed entries. Each entry's old value must match the result of the earlier entries, and the
+/// final result must match the store.
 /// </summary>
 internal static class ReplayChecker
 {

@@ -14,13 +14,15 @@ internal enum WriteForm
     Script,
 }
 
-/// <summary>One command of a write, and the entries that it causes if it has an effect.</summary>
+/// <summary>One command of a write, and the change feed entries that it produces if it has an effect.</summary>
 internal sealed record WriteStep(string[] Command, params SentChange[] Changes)
 {
-    /// <summary>A reply of null, or of a number below 1, means that it has changed nothing.</summary>
+    /// <summary>
+    /// Whether the command may have no effect, which it reports with nil, an error or a number below 1.
+    /// </summary>
     public bool IsConditional { get; init; }
 
-    /// <summary>The reply ends with the token that the command has removed.</summary>
+    /// <summary>Whether the reply ends with the token (the unique value) that the command has removed.</summary>
     public bool ReturnsToken { get; init; }
 
     public void Complete(RespValue reply)
@@ -44,7 +46,10 @@ internal sealed class SentChange(string key, string keyEvent, string? token = nu
 
     public string Event => keyEvent;
 
-    /// <summary>Identifies the entry among those with this key and event. Without it, entries are counted.</summary>
+    /// <summary>
+    /// A unique value that identifies the feed entry among those with this key and event. If null, only the number of
+    /// entries is checked.
+    /// </summary>
     public string? Token { get; set; } = token;
 
     /// <summary>The new value, if the reply has shown it.</summary>
@@ -54,7 +59,7 @@ internal sealed class SentChange(string key, string keyEvent, string? token = nu
 
     public SentWrite Write { get; set; } = null!;
 
-    /// <summary>Its position among all changes, in the order of sending.</summary>
+    /// <summary>The position of this change among all changes, in the order in which they were sent.</summary>
     public int Number { get; set; }
 
     public override string ToString() => $"{Event} {Key} {Token} ({Outcome}, {Write})";
@@ -75,7 +80,7 @@ internal sealed class SentWrite(int client, WriteForm form, WriteStep[] steps)
 
     public long AnsweredMicros { get; set; }
 
-    /// <summary>It was sent after the full feed had started.</summary>
+    /// <summary>Whether the write was sent after the feed had started, and must therefore appear in it.</summary>
     public bool MustBeCaptured { get; set; }
 
     public int Retries { get; set; }

@@ -3,12 +3,16 @@ using Torc.Base;
 namespace Torc.Simulator.Feeds;
 
 /// <summary>
-/// Draws commands on covered keys. Each family has two keys at a time, and every value is a unique token. Tokens move
-/// only from the first key to the second, so none enters or leaves a key twice.
+/// Generates random writes to the keys that a change feed covers. Each family (data type) has two keys at a time, and
+/// every value is a unique token. Tokens move only from the first key to the second, so no token enters or leaves a key
+/// twice.
 /// </summary>
 internal sealed class WriteDraws(FeedWorkload workload, SeededRandom random)
 {
-    /// <summary>Strings, counters, hashes, unordered sets, sorted sets and lists, by frequency.</summary>
+    /// <summary>
+    /// The letters for strings (s), counters (c), hashes (h), sets (u), sorted sets (z) and lists (l). Repeated letters
+    /// are picked more often.
+    /// </summary>
     public const string Families = "sschhuzl";
 
     private const int Elements = 6, TtlMsMax = 400;

@@ -37,10 +37,13 @@ internal sealed class HealingCluster : IMachineCheck, IDisposable
 
     public LoadClients Clients { get; }
 
-    /// <summary>Makes the check call every machine gone, so that only the cluster's own rules protect a node.</summary>
+    /// <summary>
+    /// Makes the machine check report every machine as permanently gone, so that only the cluster's own rules protect a
+    /// live node from removal.
+    /// </summary>
     public bool ConfirmsEverything { get; init; }
 
-    /// <summary>How often the check was asked.</summary>
+    /// <summary>The number of times that the cluster has asked whether a machine is gone.</summary>
     public int Inquiries { get; private set; }
 
     public bool RebuildsInPlace => false;

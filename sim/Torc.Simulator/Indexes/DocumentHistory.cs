@@ -1,14 +1,19 @@
 namespace Torc.Simulator.Indexes;
 
-/// <summary>The writes of one document, which one client makes one after the other. Each has a number of its own, or is a delete.</summary>
+/// <summary>
+/// The writes of one indexed document, which a single client makes sequentially. Each write stores a unique number, or
+/// deletes the document.
+/// </summary>
 internal sealed class DocumentHistory(string key)
 {
-    /// <summary>In the place of a number: the document is not there.</summary>
+    /// <summary>The write number that stands for a missing or deleted document.</summary>
     public const long Absent = 0;
 
     private const long Never = long.MaxValue;
 
-    /// <summary>One whose outcome is not known may show at any time.</summary>
+    /// <summary>
+    /// The writes in order. A write with an unknown outcome is never acknowledged, and may become visible at any time.
+    /// </summary>
     private readonly List<(long Number, long AcknowledgedMicros)> _writes = [(Absent, -1)];
 
     public string Key => key;
@@ -19,7 +24,11 @@ internal sealed class DocumentHistory(string key)
 
     public void OnRefused() => _writes.RemoveAt(_writes.Count - 1);
 
-    /// <summary>What a query may show that began at some time and ends now: the last write that was acknowledged before it, and all that were not.</summary>
+    /// <summary>
+    /// Returns the write numbers that a query may see if it began at the given time and ends now: the last write that
+    /// was acknowledged before it began, and every write that was not acknowledged by then.
+    /// </summary>
     public HashSet<long> PossibleSince(long micros) =>
-        [_writes.FindLast(write => write.AcknowledgedMicros < micros).Number, .. _writes.Where(write => write.AcknowledgedMicros >= micros).Select(static write => write.Number)];
+        [_writes.FindLast(write => write.AcknowledgedMicros < micros).Number,
+            .. _writes.Where(write => write.AcknowledgedMicros >= micros).Select(static write => write.Number)];
 }

@@ -16,17 +16,22 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Indexes;
 
-/// <summary>Invariant 17: on every replica each index has an entry for each of its rows and no other, of the row's version, and finds it by the row's values.</summary>
+/// <summary>
+/// Checks invariant 17: on every replica, each index has exactly one entry for each row that it covers, the entry has
+/// the row's version, and a query for the row's values finds it.
+/// </summary>
 internal static class IndexChecker
 {
     private const int Invariant = 17;
 
-    /// <param name="Key">Of a hash.</param>
-    /// <param name="Digest">Of its row.</param>
-    /// <param name="Number">Null: it is no document, or its value is in parts.</param>
+    /// <param name="Key">The key of a hash.</param>
+    /// <param name="Digest">The digest of the hash's row.</param>
+    /// <param name="Number">
+    /// The write number in field "n", or null if the hash is not a workload document or is stored in chunks.
+    /// </param>
     private sealed record Row(byte[] Key, ulong Digest, long? Number);
 
-    /// <summary>Nothing is left to the background.</summary>
+    /// <summary>Returns whether the machine's indexes have no background work left.</summary>
     public static bool IsAtRest(SimulatedMachine machine) => machine.Host is { } host && host.Shards.All(static shard => shard.Shard.Indexes.IsAtRest);
 
     public static IEnumerable<Violation> Check(SimulatedMachine machine)
@@ -40,10 +45,13 @@ internal static class IndexChecker
             new ReplicaContents(host.Node.Identity.Self.Id, [], read, former) { OnRow = (ReadOnlySpan<byte> key, in RowView row) => Note(rows, key, row) }
                 .Collect(shard.Shard, machine.Disks[shard.Shard.Index], host.Node);
             if (shard.Shard.Indexes.All.Count != host.Node.Indexes.Count)
-                yield return new Violation(Invariant, $"machine {machine.Id} has {shard.Shard.Indexes.All.Count} of {host.Node.Indexes.Count} indexes in shard {shard.Shard.Index}");
+                yield return new Violation(Invariant, $"machine {machine.Id} has {shard.Shard.Indexes.All.Count} "
+                    + $"of {host.Node.Indexes.Count} indexes in shard {shard.Shard.Index}");
             foreach (ShardIndex index in shard.Shard.Indexes.All)
             {
-                foreach (string wrong in Differences(index.Part, rows, areAll: former.Count == 0 && read.TrueForAll(static tree => tree.WereRead), host.Node.View.Map!))
+                foreach (string wrong in Differences(index.Part, rows,
+                    areAll: former.Count == 0 && read.TrueForAll(static tree => tree.WereRead),
+                    host.Node.View.Map!))
                     yield return new Violation(Invariant, $"index {index.Part.Definition.Name} of machine {machine.Id} {wrong}");
             }
         }

@@ -6,18 +6,22 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Indexes;
 
 /// <summary>
-/// Writes documents that nobody else writes, and asks for those of all clients. It creates the indexes when it misses them, and now and then drops or alters one of them.
-/// A write has a number, and the tag of its group follows from that.
+/// A client that writes its own documents and queries those of all clients. It creates the indexes when they are
+/// missing, and occasionally drops or alters one. Each write stores a unique number, and a group tag that is derived
+/// from that number.
 /// </summary>
 internal sealed class IndexClient(CallerContext context, IndexWorkload workload, int index, SeededRandom random, DocumentHistory[] documents, IndexClients all)
 {
     public const string Prefix = "doc:";
     public const int Groups = 3;
 
-    /// <summary>Two indexes of the documents, of which the second comes and goes.</summary>
+    /// <summary>The two indexes over the documents. The second is repeatedly dropped and recreated.</summary>
     public const string Lasting = "lasting", Passing = "passing";
 
-    /// <summary>Of all hashes, those of other clients too. Nobody queries it: it has to agree with its rows.</summary>
+    /// <summary>
+    /// An index over all hashes, including those of other workloads. No client queries it; it is only compared with the
+    /// stored rows.
+    /// </summary>
     private const string OfAll = "hashes";
 
     private const long PatienceMicros = 8_000_000;
@@ -46,7 +50,9 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
             return;
         double draw = random.Unit();
         if (_missing is { } name)
-            Administer(["FT.CREATE", name, "PREFIX", "1", Prefix, "SCHEMA", "group", "TAG", "n", "NUMERIC", "SORTABLE"], ["FT.CREATE", OfAll, "SCHEMA", "n", "TEXT"]);
+            Administer(
+                ["FT.CREATE", name, "PREFIX", "1", Prefix, "SCHEMA", "group", "TAG", "n", "NUMERIC", "SORTABLE"],
+                ["FT.CREATE", OfAll, "SCHEMA", "n", "TEXT"]);
         else if (draw < 0.005)
             Administer(["FT.DROPINDEX", Passing]);
         else if (draw < 0.01)
@@ -63,7 +69,10 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
         _caller.Call(commands, PatienceMicros, _ => Start());
     }
 
-    /// <summary>All are changes of a hash, which no hint counts for.</summary>
+    /// <summary>
+    /// Updates or deletes a document. Only hash commands are used, because hinted writes never count toward their
+    /// quorum.
+    /// </summary>
     private void Write(DocumentHistory document)
     {
         long number = random.Chance(0.2) ? DocumentHistory.Absent : ++all.LastNumber;
@@ -81,8 +90,8 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
         });
     }
 
-    /// <param name="name">Of the index.</param>
-    /// <param name="group">That is asked for; one beyond the last: all.</param>
+    /// <param name="name">The index to query.</param>
+    /// <param name="group">The group to search for, or <see cref="Groups"/> for all documents.</param>
     private void Query(string name, int group)
     {
         string query = group == Groups ? "*" : $"@group:{{g{group}}}";
@@ -100,7 +109,9 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
         });
     }
 
-    /// <summary>A hit without fields was deleted after it had matched.</summary>
+    /// <summary>
+    /// Parses an FT.SEARCH reply. Skips hits without fields, whose documents were deleted after they had matched.
+    /// </summary>
     private static List<(string, long)> Hits(RespValue reply) =>
         [.. reply.Items.Skip(1).Chunk(2).Where(static hit => hit[1].Items.Count > 0).Select(static hit => (hit[0].Text, NumberIn(hit[1])))];
 

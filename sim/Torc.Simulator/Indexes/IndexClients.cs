@@ -6,7 +6,8 @@ using Torc.Simulator.Watchers;
 namespace Torc.Simulator.Indexes;
 
 /// <summary>
-/// All clients of a run that use indexes, and their documents. Invariant 18: a query at QUORUM shows no document twice, and each as a read of its key might have. So it misses none that stood still.
+/// Runs the index clients, and checks invariant 18: a query at QUORUM returns each document at most once, in a state
+/// that a read of its key could have returned. A query therefore misses no matching document that did not change.
 /// </summary>
 internal sealed class IndexClients
 {
@@ -22,7 +23,8 @@ internal sealed class IndexClients
         _context = context;
         for (int client = FirstClient; client < FirstClient + workload.Clients; client++)
         {
-            DocumentHistory[] own = [.. Enumerable.Range(0, workload.Documents).Select(number => new DocumentHistory($"{IndexClient.Prefix}{client}:{number}"))];
+            DocumentHistory[] own = [.. Enumerable.Range(0, workload.Documents)
+                .Select(number => new DocumentHistory($"{IndexClient.Prefix}{client}:{number}"))];
             Array.ForEach(own, document => _documents.Add(document.Key, document));
             _clients.Add(new IndexClient(context, workload, client, random.Fork($"client {client}"), own, this));
         }
@@ -34,7 +36,7 @@ internal sealed class IndexClients
 
     public long Answered { get; private set; }
 
-    /// <summary>Of the last write of any document.</summary>
+    /// <summary>The number of the latest write to any document.</summary>
     public long LastNumber { get; set; }
 
     public bool IsQuiet => !_clients.Exists(static client => client.IsBusy);
@@ -47,14 +49,18 @@ internal sealed class IndexClients
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
-    /// <param name="holdsUntilMicros">By key: from then on acknowledged data of it may be lost.</param>
+    /// <param name="holdsUntilMicros">
+    /// Returns the time after which an injected fault may have destroyed a key's acknowledged writes.
+    /// </param>
     public IEnumerable<Violation> Check(Func<string, long> holdsUntilMicros) =>
-        _wrong.Where(wrong => wrong.Violation.Key.Length == 0 || wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key)).Select(static wrong => wrong.Violation);
+        _wrong.Where(wrong => wrong.Violation.Key.Length == 0 || wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key))
+            .Select(static wrong => wrong.Violation);
 
-    /// <param name="query">For people.</param>
-    /// <param name="beganMicros">When it was sent.</param>
-    /// <param name="matches">Whether it asks for a document with that number.</param>
-    /// <param name="found">Keys, each with its number.</param>
+    /// <summary>Checks a query's result against the write history of every document.</summary>
+    /// <param name="query">The text of the query, for error messages.</param>
+    /// <param name="beganMicros">The time at which the query was sent.</param>
+    /// <param name="matches">Returns whether a document with the given write number matches the query.</param>
+    /// <param name="found">The returned keys, each with its write number.</param>
     public void Judge(string query, long beganMicros, Predicate<long> matches, List<(string Key, long Number)> found)
     {
         Answered++;
@@ -67,11 +73,14 @@ internal sealed class IndexClients
             long number = shown[document.Key].FirstOrDefault(DocumentHistory.Absent);
             bool isRight = number == DocumentHistory.Absent
                 ? possible.Any(one => one == DocumentHistory.Absent || !matches(one))
-                : possible.Contains(number) && (matches(number) || possible.Count > 1); // it may have changed between the match and the read of its fields
+                // The document may have changed between the match and the read of its fields.
+                : possible.Contains(number) && (matches(number) || possible.Count > 1);
             if (!isRight)
-                Report(document.Key, $"{query}, sent at {beganMicros} us, shows write {number} of {document.Key}, and not one of {string.Join(' ', possible.Order())} (0: none)");
+                Report(document.Key, $"{query}, sent at {beganMicros} us, shows write {number} of {document.Key}, "
+                    + $"and not one of {string.Join(' ', possible.Order())} (0: none)");
         }
     }
 
-    private void Report(string key, string what) => _wrong.Add((_context.Queue.NowMicros, new Violation(Invariant, $"at {_context.Queue.NowMicros} us {what}", key)));
+    private void Report(string key, string what) =>
+        _wrong.Add((_context.Queue.NowMicros, new Violation(Invariant, $"at {_context.Queue.NowMicros} us {what}", key)));
 }

@@ -16,10 +16,10 @@ internal sealed record LargeClusterResult(int Nodes, int Partitions, NodeCosts V
 
     public required long FormationMicros { get; init; }
 
-    /// <summary>Includes the node's simulated disk and connections.</summary>
+    /// <summary>The managed heap usage per node, including its simulated disk and connections.</summary>
     public required long HeapBytesPerNode { get; init; }
 
-    /// <summary>Requests before the failure and during the repair.</summary>
+    /// <summary>The number of successful requests before the node failure and during the repair.</summary>
     public required long Answered { get; init; }
 
     public required long Failed { get; init; }

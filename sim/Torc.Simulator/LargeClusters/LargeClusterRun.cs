@@ -44,7 +44,7 @@ internal static class LargeClusterRun
 
         NodeInfo dead = cluster.Map.Nodes.Last(node => !cluster.Map.Voters.Contains(node.Id));
         long detectionMicros = Silence(cluster, dead);
-        clients.TakeTally(); // the silent node's own clients have lost their requests
+        clients.TakeTally(); // Discard this interval, in which requests to the silent node are expected to fail.
         int replicas = cluster.Map.CountReplicasOn(dead.Id);
         long removalMicros = cluster.Queue.NowMicros;
         cluster.Change(new ChangeRequest.Remove([dead.Id]));
@@ -89,7 +89,7 @@ internal static class LargeClusterRun
         }
     }
 
-    /// <summary>Returns the time until the last of the other nodes considers the node dead.</summary>
+    /// <summary>Freezes a node, and returns the time until all other nodes consider it dead.</summary>
     private static long Silence(LoadedCluster cluster, NodeInfo node)
     {
         SimulatedMachine machine = cluster.Machines.Of(node);

@@ -15,7 +15,10 @@ namespace Torc.Simulator.Ledgers;
 /// </summary>
 public static class HealthyRuns
 {
-    /// <summary>Half of the time after which a hold expires, which is what ends a deadlock.</summary>
+    /// <summary>
+    /// The limit on reply latency. It is half the timeout of a transaction's hold (reservation) on a key, so a deadlock
+    /// that only this timeout resolves exceeds it.
+    /// </summary>
     private const long ReplyMicrosMax = 1_000_000;
 
     private const int LargeRowBytesMin = 200;

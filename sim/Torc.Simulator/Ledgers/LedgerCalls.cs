@@ -16,8 +16,8 @@ internal static class LedgerCalls
     private const int KeysPerTransaction = 3;
 
     /// <summary>
-    /// Returns the sum of the accounts, which is zero in every committed state. With any other sum, it first does
-    /// something that a later abort cannot undo.
+    /// A script that returns the sum of the accounts, which is zero in every committed state. If it sees another sum,
+    /// it first flushes a database or exhausts its memory, so that any effect of an invalid run is detectable.
     /// </summary>
     private static readonly string Audit = $"""
         local sum = 0
@@ -33,7 +33,7 @@ internal static class LedgerCalls
 
     private static readonly string[] Lists = [.. Enumerable.Range(0, 6).Select(static list => $"ledger.list{list}")];
 
-    /// <summary>Long enough for a list to become a large row.</summary>
+    /// <summary>A list element that is long enough for a list to exceed the threshold for large rows.</summary>
     private static readonly string Element = new('e', 40);
 
     public static string[] Accounts { get; } = [.. Enumerable.Range(0, 6).Select(static account => $"ledger{account}")];
@@ -50,7 +50,9 @@ internal static class LedgerCalls
         return random.Chance(0.25) ? [["MULTI"], call, ["EXEC"]] : [call];
     }
 
-    /// <summary>Competes for the lists, or uses <see cref="OwnedKey"/> without changing it.</summary>
+    /// <summary>
+    /// Returns commands that contend for the lists, or that use <see cref="OwnedKey"/> without changing it.
+    /// </summary>
     public static string[][] Other(SeededRandom random)
     {
         string[] lists = Pick(random, Lists);

@@ -8,8 +8,9 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Ledgers;
 
 /// <summary>
-/// Clients that move money between a few accounts and audit them, and the checks that a history of replies cannot make:
-/// a run of a script that is aborted has no effect (invariant 21), and a healthy cluster makes progress (invariant 22).
+/// Clients that move money between a few accounts and audit their sum. They check two properties that the history
+/// checkers cannot: an aborted run of a script has no effect (invariant 21), and a healthy cluster makes progress
+/// (invariant 22).
 /// </summary>
 internal sealed class LedgerClients(LedgerWorkload workload, CallerContext context, SeededRandom random)
     : PacedClients
@@ -17,7 +18,7 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
     private const int EffectInvariant = 21, ProgressInvariant = 22, FirstClient = 2_000;
     private const long PatienceMicros = 20_000_000, WatchMicros = 3_000;
 
-    /// <summary>The first nodes have formed their cluster by then.</summary>
+    /// <summary>The time at which the clients start, by which the cluster has formed.</summary>
     private const long StartMicros = 3_000_000;
 
     private readonly List<Violation> _effects = [], _stalls = [];
@@ -103,7 +104,9 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
         });
     }
 
-    /// <summary>Passes on the last reply. After an error, the client connects again instead.</summary>
+    /// <summary>
+    /// Sends commands, and passes the last reply to the callback. After an error, the client reconnects instead.
+    /// </summary>
     private void Call(Client client, string[][] commands, Action<RespValue> onSuccess)
     {
         if (!client.Caller.IsConnected)

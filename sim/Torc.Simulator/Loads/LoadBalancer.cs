@@ -3,7 +3,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Simulator.Loads;
 
-/// <summary>Connections to all members. They follow the map: a new member gets some, and those of one that left are closed once they are idle.</summary>
+/// <summary>
+/// Keeps connections to all members of the cluster. It opens connections to new members, and closes those to former
+/// members once they are idle.
+/// </summary>
 internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode, IReadOnlyList<string[]> setup)
 {
     private readonly SeededRandom _random = cluster.Random.Fork("balancer");
@@ -13,7 +16,7 @@ internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode
 
     public bool IsConnected => Follow().All(machine => Array.TrueForAll(_connections[machine], static connection => connection.IsConnected));
 
-    /// <summary>Null when no member that was tried has a connection.</summary>
+    /// <summary>Picks an open connection. Returns null if several random attempts find none.</summary>
     /// <param name="preferred">The machine to try first; null for any.</param>
     public LoadConnection? Choose(int? preferred)
     {

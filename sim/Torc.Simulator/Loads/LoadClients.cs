@@ -7,22 +7,26 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Loads;
 
-/// <summary>What came of the requests that ended in some time.</summary>
+/// <summary>The statistics of the requests that ended during an interval.</summary>
 internal sealed class LoadTally
 {
-    /// <summary>Of those that were answered without an error.</summary>
+    /// <summary>The latencies of the successful requests.</summary>
     public LogLinearHistogram LatencyMicros { get; } = new();
 
     /// <summary>Errors, lost connections, and requests that found no connection.</summary>
     public long Failed { get; set; }
 
-    /// <summary>Of all requests: those that failed took for ever.</summary>
-    public long P99Micros => 0.99 * (LatencyMicros.Count + Failed) / LatencyMicros.Count is <= 1 and double share ? LatencyMicros.Percentile(share) : long.MaxValue;
+    /// <summary>The p99 latency of all requests. A failed request counts as infinitely slow.</summary>
+    public long P99Micros =>
+        0.99 * (LatencyMicros.Count + Failed) / LatencyMicros.Count is <= 1 and double share
+        ? LatencyMicros.Percentile(share)
+        : long.MaxValue;
 }
 
 /// <summary>
-/// Many clients of a <see cref="LoadedCluster"/>: a fixed number of requests under way, or requests at a rate whatever becomes of them.
-/// Every GET is judged by the <see cref="WriteLedger"/>.
+/// A load generator for a <see cref="LoadedCluster"/>. It either keeps a fixed number of requests in flight (closed
+/// loop), or sends at a given rate regardless of replies (open loop). Every GET is checked against the
+/// <see cref="WriteLedger"/>.
 /// </summary>
 internal sealed class LoadClients
 {
@@ -41,7 +45,7 @@ internal sealed class LoadClients
     private int _underWay;
     private bool _isStopped;
 
-    /// <summary>Returns when all connections are made.</summary>
+    /// <summary>Creates the clients, and runs the simulation until all connections are open.</summary>
     public LoadClients(LoadedCluster cluster, LoadShape shape)
     {
         _cluster = cluster;
@@ -58,7 +62,10 @@ internal sealed class LoadClients
     public void RefreshSlots() => _deadNodes =
         [.. _cluster.Map.Nodes.Where(node => _cluster.Machines.Of(node).Host is null).Select(static node => node.Id)];
 
-    /// <summary>Lets time pass, and sends requests at random moments; several may share a microsecond.</summary>
+    /// <summary>
+    /// Runs the simulation for a given time, while sending requests with Poisson arrivals. Several requests may arrive
+    /// in the same microsecond.
+    /// </summary>
     public void OfferFor(double perSecond, long micros)
     {
         long endMicros = NowMicros + micros;
@@ -71,15 +78,15 @@ internal sealed class LoadClients
         _cluster.Queue.RunUntil(endMicros);
     }
 
-    /// <summary>Keeps so many requests under way.</summary>
+    /// <summary>Starts a closed-loop load with the given number of requests in flight.</summary>
     public void Keep(int requests)
     {
         for (int request = 0; request < requests; request++)
             SendAgainAndAgain();
     }
 
-    /// <summary>Sends requests at random moments.</summary>
-    /// <param name="perSecond">The rate, above 0, at a microsecond of the run.</param>
+    /// <summary>Starts an open-loop load with Poisson arrivals.</summary>
+    /// <param name="perSecond">Returns the request rate at a given simulation time. The rate must be positive.</param>
     public void Offer(Func<long, double> perSecond) => After((long)_random.Exponential(1e6 / perSecond(NowMicros)), () =>
     {
         if (_isStopped)
@@ -88,7 +95,7 @@ internal sealed class LoadClients
         Offer(perSecond);
     });
 
-    /// <summary>Since the last call.</summary>
+    /// <summary>Returns the statistics since the previous call, and resets them.</summary>
     public LoadTally TakeTally()
     {
         LoadTally taken = _tally;
@@ -99,7 +106,10 @@ internal sealed class LoadClients
     /// <summary>Sends no more requests.</summary>
     public void Stop() => _isStopped = true;
 
-    /// <summary>Ends the load and reads every key that was written. Tells the first reads, then or before, that missed an acknowledged write.</summary>
+    /// <summary>
+    /// Stops the load and reads every key that was written. Returns the first few reads, from the load or from this
+    /// final pass, that missed an acknowledged write.
+    /// </summary>
     public IReadOnlyList<string> StopAndCheck(int readsAtOnce = 50)
     {
         Stop();

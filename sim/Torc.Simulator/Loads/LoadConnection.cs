@@ -5,7 +5,7 @@ using Torc.Simulator.Cluster;
 
 namespace Torc.Simulator.Loads;
 
-/// <summary>A pipelined connection to one machine, which is made again whenever it is lost, until it is closed.</summary>
+/// <summary>A pipelined connection to one machine, which reconnects automatically until it is closed.</summary>
 internal sealed class LoadConnection
 {
     private const long RetryMicros = 200_000;
@@ -30,8 +30,8 @@ internal sealed class LoadConnection
 
     public bool IsIdle => _awaited.Count == 0;
 
-    /// <param name="command">Its words.</param>
-    /// <param name="answered">Gets null when the connection was lost first.</param>
+    /// <param name="command">The command name and its arguments.</param>
+    /// <param name="answered">Called with the reply, or with null if the connection is lost first.</param>
     public void Send(string[] command, Action<RespValue?> answered)
     {
         _awaited.Enqueue(answered);

@@ -1,28 +1,32 @@
 namespace Torc.Simulator.Loads;
 
-/// <summary>What the clients of a load ask for.</summary>
+/// <summary>The key distribution and command mix of a generated load.</summary>
 public sealed record LoadShape
 {
     public int Keys { get; init; } = 10_000;
 
-    /// <summary>Of Zipf's law, below 1; 0 makes all keys equally likely.</summary>
+    /// <summary>
+    /// The exponent of the Zipfian key distribution. It must be below 1, and 0 makes the distribution uniform.
+    /// </summary>
     public double Exponent { get; init; }
 
-    /// <summary>Of all requests, those that go to the first key whatever <see cref="Exponent"/> says.</summary>
+    /// <summary>The fraction of requests that go to a single hot key, regardless of <see cref="Exponent"/>.</summary>
     public double HotShare { get; init; }
 
-    /// <summary>Of all requests, those that are SET.</summary>
+    /// <summary>The fraction of requests that are SET.</summary>
     public double WriteShare { get; init; } = 0.05;
 
-    /// <summary>Of all requests, those that are INCR. They have keys of their own. The rest is GET.</summary>
+    /// <summary>The fraction of requests that are INCR, on separate keys. All remaining requests are GET.</summary>
     public double IncrementShare { get; init; }
 
-    /// <summary>A request goes to its key's first replica, as that of a cluster client does; otherwise to any member.</summary>
+    /// <summary>
+    /// Whether each request goes to its key's first replica, as with a cluster client, instead of to a random member.
+    /// </summary>
     public bool GoesToOwner { get; init; }
 
     /// <summary>The commands that each connection sends first, such as AUTH.</summary>
     public IReadOnlyList<string[]> Setup { get; init; } = [];
 
-    /// <summary>Requests on a connection are pipelined.</summary>
+    /// <summary>The number of pipelined connections to each node.</summary>
     public int ConnectionsPerNode { get; init; } = 4;
 }

@@ -18,8 +18,9 @@ using Torc.Storage;
 namespace Torc.Simulator.Loads;
 
 /// <summary>
-/// A simulated cluster whose processors take time, to see what load does to it. Unlike <see cref="SimulationRun"/> it keeps no history
-/// and brings no faults of its own. Its user lets time pass, kills and adds machines, and looks.
+/// A simulated cluster with an optional CPU cost model, for studying behavior under load. Unlike
+/// <see cref="SimulationRun"/>, it records no history and injects no faults. The caller advances time, kills or adds
+/// machines, and inspects the results.
 /// </summary>
 internal sealed class LoadedCluster : INodeObserver, IDisposable
 {
@@ -31,8 +32,8 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     private readonly ClusterContext _context;
     private readonly Action<NodeHost>? _prepare;
 
-    /// <summary>Returns when the first nodes have formed a cluster.</summary>
-    /// <param name="prepare">Gets each process before it serves.</param>
+    /// <summary>Starts the initial nodes, and runs the simulation until they have formed a cluster.</summary>
+    /// <param name="prepare">Called for each new process before it starts to serve.</param>
     public LoadedCluster(
         RunSettings settings, ProcessorCosts? costs, ulong seed, Action<NodeHost>? prepare = null,
         Defect defect = Defect.None)
@@ -50,10 +51,13 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         for (int node = 0; node < settings.Nodes; node++)
             AddMachine();
         Check.That(RunUntil(() => IsWhole, FormationMicrosMax));
-        Run(2 * settings.Node.HeartbeatIntervalMs * Instant.MicrosPerMs); // until each has heard that the others are whole
+        // Wait until every node has learned that its peers are in sync.
+        Run(2 * settings.Node.HeartbeatIntervalMs * Instant.MicrosPerMs);
     }
 
-    /// <summary>Five nodes with one shard each, on a calm network, whose replies wait for no sync.</summary>
+    /// <summary>
+    /// Baseline settings: five single-shard nodes, a network without latency spikes, and no waiting for disk syncs.
+    /// </summary>
     public static RunSettings Calm { get; } = new()
     {
         Nodes = 5,
@@ -66,7 +70,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         DiskMicrosMean = 5,
     };
 
-    /// <summary>Receives the number of a machine, and an event of its node.</summary>
+    /// <summary>Raised for each node event, with the ID of the node's machine.</summary>
     public event Action<int, NodeEvent>? NodeEventRaised;
 
     public EventQueue Queue { get; } = new();
@@ -77,17 +81,19 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     public CallerContext Callers { get; }
 
-    /// <summary>The newest that a node has made durable.</summary>
+    /// <summary>The newest cluster map that any node has persisted.</summary>
     public ClusterMap Map => _placements.Newest!;
 
-    /// <summary>All members run, go by the newest map, hold whole copies, and find each other up.</summary>
+    /// <summary>
+    /// Whether all members are running, use the newest map, have all replicas in sync, and see each other as up.
+    /// </summary>
     public bool IsWhole => _placements.Newest is { } map && Machines.AreWhole(map);
 
     /// <summary>The processors of the members that are running.</summary>
     public IReadOnlyList<SimulatedProcessor> Processors =>
         [.. Machines.Members.Select(static machine => machine.Host?.Processor).OfType<SimulatedProcessor>()];
 
-    /// <summary>Starts one more machine. Beyond the first nodes it asks to be let in.</summary>
+    /// <summary>Starts another machine. Unless it is one of the initial nodes, it asks to join the cluster.</summary>
     public SimulatedMachine AddMachine()
     {
         int number = Machines.All.Count;
@@ -111,7 +117,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     public void Run(long micros) => Queue.RunUntil(Queue.NowMicros + micros);
 
-    /// <summary>False when the time ran out first.</summary>
+    /// <summary>Runs the simulation until the condition holds. Returns false on a timeout.</summary>
     public bool RunUntil(Func<bool> condition, long microsMax)
     {
         long deadline = Queue.NowMicros + microsMax;
@@ -124,7 +130,10 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         return true;
     }
 
-    /// <summary>Lets time pass in which no member starts or ends, and tells the share of it that each one's processor worked.</summary>
+    /// <summary>
+    /// Runs the simulation for a given time, and returns each member's CPU utilization. No member may start or stop
+    /// during that time.
+    /// </summary>
     public double[] MeasureProcessors(long micros)
     {
         (SimulatedProcessor Processor, long Before)[] members =

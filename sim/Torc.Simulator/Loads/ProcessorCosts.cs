@@ -3,22 +3,28 @@ using System.Globalization;
 namespace Torc.Simulator.Loads;
 
 /// <summary>
-/// What a node's work costs its one processor, in microseconds. The defaults are fitted to the scenarios <c>memory</c> and <c>quorum</c> of
-/// bench/compare. One node takes 12.1, 1.60 and 1.05 for a SET in pipelines of 1, 16 and 64: that is 0.9 for a command, and 11.2 for the
-/// read and the write of a socket. Three nodes take 9.0 in pipelines of 16, for which they pass four messages.
+/// The CPU cost model of a simulated single-core node. The defaults are fitted to the <c>memory</c> and <c>quorum</c>
+/// scenarios of bench/compare. On one node, a SET costs 12.1, 1.60 and 1.05 µs in pipelines of 1, 16 and 64 commands,
+/// which gives 0.9 µs per command and 11.2 µs for a socket read plus a write. On three nodes, a SET costs 9.0 µs in
+/// pipelines of 16, and needs four peer messages.
 /// </summary>
 public sealed record ProcessorCosts
 {
-    /// <summary>For each socket that a round reads, and each that it writes.</summary>
+    /// <summary>The cost of one socket read or write.</summary>
     public double SocketMicros { get; init; } = 5.6;
 
-    /// <summary>For a client's request that goes to a shard.</summary>
+    /// <summary>The cost of running a client's request on a shard.</summary>
     public double CommandMicros { get; init; } = 0.9;
 
-    /// <summary>For a message to a shard. The receiver pays for both sides, since nearly every message has an answer.</summary>
+    /// <summary>
+    /// The cost of sending and receiving a peer message. The receiver is charged for both, which evens out because
+    /// nearly every message has a reply.
+    /// </summary>
     public double MessageMicros { get; init; } = 1.4;
 
-    /// <summary>Reads the three costs, separated by commas, as <c>bench/compare calibration</c> orders them.</summary>
+    /// <summary>
+    /// Parses three comma-separated costs, in the order in which <c>bench/compare calibration</c> prints them.
+    /// </summary>
     public static ProcessorCosts? TryParse(string text)
     {
         double[] micros = Array.ConvertAll(
@@ -29,7 +35,10 @@ public sealed record ProcessorCosts
             : null;
     }
 
-    /// <summary>A processor that is so many times slower, so that a day's load is few enough requests to simulate.</summary>
+    /// <summary>
+    /// Multiplies all costs by a factor. A slower CPU is saturated by fewer requests, which makes it feasible to
+    /// simulate a whole day.
+    /// </summary>
     public ProcessorCosts Times(double slower) =>
         new() { SocketMicros = SocketMicros * slower, CommandMicros = CommandMicros * slower, MessageMicros = MessageMicros * slower };
 }

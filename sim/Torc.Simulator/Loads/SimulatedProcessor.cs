@@ -4,11 +4,14 @@ using Torc.Simulator.Network;
 namespace Torc.Simulator.Loads;
 
 /// <summary>
-/// The one event loop of a simulated process, whose work takes time. A round runs all that waits, and what it writes leaves when its costs
-/// have passed, once for each socket. What arrives meanwhile waits for the next round. So a busy node takes more at once, as a real one does.
+/// Models the CPU time of a simulated process's single event loop. Each round runs all queued work, and sends the
+/// output, with one write per socket, once the cost of that work has elapsed. Work that arrives during a round waits
+/// for the next round, so a busy node handles larger batches, as a real node does.
 /// </summary>
-/// <param name="costs">Of the work.</param>
-/// <param name="after">Runs something after so many microseconds, unless the process is gone by then.</param>
+/// <param name="costs">The CPU cost of each kind of work.</param>
+/// <param name="after">
+/// Schedules an action after a delay in microseconds. The action is dropped if the process exits.
+/// </param>
 internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Action> after)
 {
     private readonly Queue<Action> _waiting = new();
@@ -17,7 +20,7 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
     private double _owedMicros;
     private bool _isBusy;
 
-    /// <summary>Since the process started.</summary>
+    /// <summary>The CPU time used since the process started.</summary>
     public long BusyMicros { get; private set; }
 
     /// <summary>Socket reads and writes since the process started.</summary>
@@ -26,7 +29,7 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
     /// <summary>Messages that shards have received since the process started.</summary>
     public long Messages { get; private set; }
 
-    /// <summary>Now when the processor is idle, else in its next round.</summary>
+    /// <summary>Runs the work immediately if the CPU is idle, and otherwise in the next round.</summary>
     public void Run(Action work)
     {
         _waiting.Enqueue(work);
@@ -34,7 +37,7 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
             RunRounds();
     }
 
-    /// <summary>The next round has to read this socket.</summary>
+    /// <summary>Records that the next round must be charged for reading this socket.</summary>
     public void OnReadable(ConnectionEnd end) => _readable.Add(end);
 
     public void ChargeCommands(int count) => _owedMicros += count * costs.CommandMicros;
@@ -57,7 +60,7 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
         written.AddRange(bytes);
         if (_isBusy)
             return;
-        _isBusy = true; // somebody gave the node a turn from outside
+        _isBusy = true; // The node was called directly, outside a round, so start a round to send its output.
         after(0, RunRounds);
     }
 

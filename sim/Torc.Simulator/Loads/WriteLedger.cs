@@ -3,9 +3,10 @@ using System.Globalization;
 namespace Torc.Simulator.Loads;
 
 /// <summary>
-/// What a load wrote, in little memory, to judge its reads by. Each SET writes its own number. A read may show any write of its key but one that
-/// was acknowledged before another acknowledged one began, when that other one was acknowledged before the read began. A counter has at least what was
-/// acknowledged before the read began, and at most what was sent.
+/// A compact record of a load's writes, against which its reads are checked. Each SET writes a unique number. A read
+/// must not return write A if A was acknowledged before write B began, and B was acknowledged before the read began. A
+/// counter must be at least the number of increments that were acknowledged before the read began, and at most the
+/// number that were sent.
 /// </summary>
 internal sealed class WriteLedger
 {
@@ -14,10 +15,10 @@ internal sealed class WriteLedger
     private readonly SortedDictionary<string, long> _lastBegunMicros = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (long Acknowledged, long Sent)> _counters = new(StringComparer.Ordinal);
 
-    /// <summary>Those with an acknowledged SET, and the counters.</summary>
+    /// <summary>The keys that have an acknowledged SET, and all counters.</summary>
     public IEnumerable<string> Keys => _lastBegunMicros.Keys.Concat(_counters.Keys);
 
-    /// <summary>The number that a new SET writes.</summary>
+    /// <summary>Registers a new SET, and returns the number for it to write.</summary>
     public int BeginWrite()
     {
         _acknowledgedMicros.Add(Never);
@@ -34,7 +35,9 @@ internal sealed class WriteLedger
 
     public void OnIncremented(string key) => Count(key, acknowledged: 1, sent: 0);
 
-    /// <summary>A read begins. The result says of the value that it shows, or of null for none, whether it may.</summary>
+    /// <summary>
+    /// Call this when a read begins. Returns a predicate that checks whether the read's result (null for nil) is valid.
+    /// </summary>
     public Predicate<string?> BeginRead(string key)
     {
         if (_counters.TryGetValue(key, out (long Acknowledged, long Sent) before))

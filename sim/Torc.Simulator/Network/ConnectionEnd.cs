@@ -2,13 +2,19 @@ using Torc.Base;
 
 namespace Torc.Simulator.Network;
 
-/// <summary>Whoever uses one end of a connection.</summary>
+/// <summary>Receives the events of one end of a simulated connection.</summary>
 public interface IConnectionHandler
 {
-    /// <summary>Bytes in the order they were sent; chunk borders mean nothing.</summary>
+    /// <summary>
+    /// Called with received bytes, in the order in which they were sent. As with TCP, message boundaries are not
+    /// preserved.
+    /// </summary>
     void Received(ConnectionEnd end, ReadOnlySpan<byte> bytes);
 
-    /// <summary>The other side closed, or the connection broke. Not called for an own <see cref="ConnectionEnd.Close"/>.</summary>
+    /// <summary>
+    /// Called when the other side closes the connection, or it breaks. Not called after a local
+    /// <see cref="ConnectionEnd.Close"/>.
+    /// </summary>
     void Closed(ConnectionEnd end);
 }
 
@@ -28,7 +34,7 @@ public sealed class ConnectionEnd
         RemoteHost = remoteHost;
     }
 
-    /// <summary>Unique in the run; the two ends of a connection have neighbouring ids.</summary>
+    /// <summary>An ID that is unique in the run. The two ends of a connection have consecutive IDs.</summary>
     public long Id { get; }
 
     public int Host { get; }
@@ -41,13 +47,13 @@ public sealed class ConnectionEnd
 
     internal IConnectionHandler? Handler { get; set; }
 
-    /// <summary>When the last chunk that this end sent arrives: later ones come after it.</summary>
+    /// <summary>The arrival time of the last chunk that this end sent. Later chunks must not arrive earlier.</summary>
     internal long LastArrivalMicros { get; set; }
 
-    /// <summary>Chunks that reached a cut link and wait for it to heal; null is the end of the stream.</summary>
+    /// <summary>The chunks that are waiting for a cut link to heal. A null chunk marks the end of the stream.</summary>
     internal Queue<byte[]?> Held { get; } = [];
 
-    /// <summary>Bytes were lost with the connection: nothing sent after them may arrive.</summary>
+    /// <summary>Whether some sent bytes were lost, so that no later bytes may be delivered.</summary>
     internal bool HasGap { get; set; }
 
     /// <summary>Bytes that were sent and have neither arrived nor been lost.</summary>
@@ -60,7 +66,7 @@ public sealed class ConnectionEnd
             _network.Send(this, bytes.ToArray());
     }
 
-    /// <summary>Closes in order: what was sent still arrives, then the other side sees the end.</summary>
+    /// <summary>Closes gracefully: the other side receives all sent data, and then the end of the stream.</summary>
     public void Close()
     {
         if (!IsOpen)
@@ -70,13 +76,15 @@ public sealed class ConnectionEnd
         _network.Forget(this);
     }
 
-    /// <summary>The machine lost power: nothing is sent; the other side finds out by writing, or in time.</summary>
+    /// <summary>
+    /// Drops this end silently, as in a power loss. The other side notices when it writes, or after a timeout.
+    /// </summary>
     public void Abandon()
     {
         if (!IsOpen)
             return;
         IsOpen = false;
-        HasGap |= Held.Count > 0; // what is still on its way behind them is the rest of something
+        HasGap |= Held.Count > 0; // The held chunks are lost, so later chunks must not be delivered either.
         Held.Clear();
         _network.Abandoned(this);
     }

@@ -2,13 +2,13 @@ using Torc.Base;
 
 namespace Torc.Simulator.Network;
 
-/// <summary>What the network is like in one run.</summary>
+/// <summary>The latency and failure behavior of the simulated network.</summary>
 public sealed record NetworkOptions
 {
-    /// <summary>Least time from host to host, in microseconds.</summary>
+    /// <summary>The minimum one-way delay between two hosts.</summary>
     public long DelayMinMicros { get; init; } = 50;
 
-    /// <summary>Mean of the exponential part on top, in microseconds.</summary>
+    /// <summary>The mean of an exponentially distributed delay that is added to the minimum.</summary>
     public long DelayMeanMicros { get; init; } = 200;
 
     /// <summary>Share of deliveries that take up to <see cref="SpikeMicrosMax"/> longer (a retransmission, a busy switch).</summary>
@@ -19,7 +19,7 @@ public sealed record NetworkOptions
     /// <summary>Share of byte chunks that arrive in two pieces.</summary>
     public double SplitChance { get; init; } = 0.05;
 
-    /// <summary>An end that hears nothing over a cut link gives its connection up after this at the earliest and latest, in milliseconds.</summary>
+    /// <summary>The lower bound of the random timeout after which a connection over a cut link fails.</summary>
     public long GiveUpMinMs { get; init; } = 500;
 
     public long GiveUpMaxMs { get; init; } = 20_000;

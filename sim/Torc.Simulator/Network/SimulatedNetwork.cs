@@ -4,16 +4,17 @@ using Torc.Simulator.Time;
 namespace Torc.Simulator.Network;
 
 /// <summary>
-/// Hosts and the directed links between them. A connection is TCP-like: per direction a FIFO of byte chunks, delayed at
-/// random, split at random. Over a cut link chunks wait (TCP sends again), until it heals or an end gives up; a link can be
-/// cut in one direction only. A connection can break at any time: each end learns it on its own, and a suffix of what was
-/// under way is lost. All randomness is the network's own generator, drawn in event order.
+/// A simulated network of hosts and directed links, with TCP-like connections. Each direction of a connection is a FIFO
+/// of byte chunks, which are randomly delayed and split. A link can be cut in one or both directions. Its chunks then
+/// wait, as TCP would retransmit them, until the link heals or an end times out. A connection can also break at any
+/// time; each end notices separately, and the tail of the in-flight data is lost. The network has its own random number
+/// generator, which it uses in event order, so it is deterministic.
 /// </summary>
 public sealed class SimulatedNetwork
 {
     private readonly EventQueue _queue;
     private readonly SeededRandom _random;
-    private bool _isCalm; // deliveries take no longer than usual
+    private bool _isCalm; // Disables latency spikes once all faults are healed.
     private readonly SortedDictionary<int, Func<ConnectionEnd, IConnectionHandler?>> _listeners = [];
     private readonly SortedDictionary<(int From, int To), long> _cuts = [];
     private readonly SortedDictionary<(int From, int To), long> _extraDelays = [];
@@ -34,17 +35,20 @@ public sealed class SimulatedNetwork
     /// <summary>Bytes that one host sent to another so far.</summary>
     public IReadOnlyDictionary<(int From, int To), long> BytesSent => _bytesSent;
 
-    /// <summary>Open ends, for faults that want to break one.</summary>
+    /// <summary>All open connection ends, from which faults pick connections to break.</summary>
     public IReadOnlyCollection<ConnectionEnd> OpenEnds => _open.Values;
 
-    /// <summary>The host takes connections; <paramref name="accept"/> says who handles one, or null to refuse it.</summary>
+    /// <summary>
+    /// Accepts connections on a host. <paramref name="accept"/> returns the handler for a new connection, or null to
+    /// refuse it.
+    /// </summary>
     public void Listen(int host, Func<ConnectionEnd, IConnectionHandler?> accept) => _listeners[host] = accept;
 
     public void StopListening(int host) => _listeners.Remove(host);
 
     public bool IsCut(int from, int to) => _cuts.ContainsKey((from, to));
 
-    /// <summary>Cuts one direction.</summary>
+    /// <summary>Blocks all traffic in one direction.</summary>
     public void Cut(int from, int to)
     {
         if (_cuts.TryAdd((from, to), ++_lastCut))
@@ -64,7 +68,7 @@ public sealed class SimulatedNetwork
             return;
         foreach (ConnectionEnd end in _open.Values.ToArray())
         {
-            // The chunks waited at the sender's side of the link, whichever end is still open.
+            // Held chunks are stored at the sending end, which may already be closed, so check both ends.
             foreach (ConnectionEnd sender in (ConnectionEnd[])[end, end.Other])
             {
                 if (sender.Host == from && sender.RemoteHost == to)
@@ -81,7 +85,7 @@ public sealed class SimulatedNetwork
         _extraDelays.Clear();
     }
 
-    /// <summary>Slows one direction down; 0 takes that back.</summary>
+    /// <summary>Adds a delay to one direction of a link, or removes it if the delay is 0.</summary>
     public void SetExtraDelay(int from, int to, long delayMicros)
     {
         if (delayMicros == 0)
@@ -90,7 +94,10 @@ public sealed class SimulatedNetwork
             _extraDelays[(from, to)] = delayMicros;
     }
 
-    /// <summary>Asks for a connection. <paramref name="opened"/> gets the near end, or null when it was refused or timed out.</summary>
+    /// <summary>
+    /// Starts to connect. <paramref name="opened"/> receives the local end, or null if the attempt is refused or times
+    /// out.
+    /// </summary>
     public void Connect(int from, int to, IConnectionHandler handler, Action<ConnectionEnd?> opened)
     {
         _queue.After(DelayMicros(from, to), Label(Happening.Connect, from, to), () =>
@@ -120,7 +127,9 @@ public sealed class SimulatedNetwork
         });
     }
 
-    /// <summary>Breaks a connection: each end finds out soon, what has not arrived by then is lost.</summary>
+    /// <summary>
+    /// Breaks a connection. Each end notices after a network delay, and data that has not arrived by then is lost.
+    /// </summary>
     public void Break(ConnectionEnd end)
     {
         foreach (ConnectionEnd side in (ConnectionEnd[])[end, end.Other])
@@ -191,7 +200,9 @@ public sealed class SimulatedNetwork
         to.Handler!.Received(to, chunk);
     }
 
-    /// <summary>Chunks that arrive while others are held queue behind them, so the order stays.</summary>
+    /// <summary>
+    /// Delivers the chunks that waited for a cut to heal. New chunks queue behind them, which preserves the order.
+    /// </summary>
     private void ReleaseHeld(ConnectionEnd from)
     {
         if (from.Held.Count == 0)

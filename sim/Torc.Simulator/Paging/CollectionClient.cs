@@ -6,8 +6,9 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Paging;
 
 /// <summary>
-/// The only writer of a collection that lives long enough to become a deep tree. It changes the collection with single
-/// commands and transactions, moves it to other keys, and compares every read with its <see cref="PossibleStates"/>.
+/// The only writer of a collection that lives long enough to be paged into a deep tree. It changes the collection with
+/// single commands and transactions, moves it to other keys, and compares every read with its
+/// <see cref="PossibleStates"/>.
 /// </summary>
 internal sealed class CollectionClient
 {
@@ -37,7 +38,7 @@ internal sealed class CollectionClient
         _keys.Add(NextKey);
     }
 
-    /// <summary>It has stopped, and has read its collection one last time.</summary>
+    /// <summary>Whether the client has stopped and has completed its final read.</summary>
     public bool IsDone { get; private set; }
 
     public int CheckedReads { get; private set; }
@@ -118,7 +119,7 @@ internal sealed class CollectionClient
     {
         if (reply is null || IsTimeout(reply))
         {
-            _keys.Add(NextKey); // the value may still arrive there
+            _keys.Add(NextKey); // Skip this key, because the unanswered command may still write it.
             TurnToNewKey();
         }
         else if (!reply.IsError)

@@ -4,19 +4,26 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Paging;
 
-/// <summary>A command, and what it does to the model.</summary>
+/// <summary>A write command, and its effect on the model of the collection.</summary>
 internal sealed record CollectionWrite(string[] Command, Func<CollectionState, CollectionState> Apply);
 
-/// <summary>A command, the elements that its reply shows, and those that the model expects.</summary>
+/// <summary>
+/// A read command, with functions that get the actual elements from its reply and the expected elements from the model.
+/// </summary>
 internal sealed record CollectionRead(
     string[] Command, Func<RespValue, IEnumerable<Element>> Parse, Func<CollectionState, IEnumerable<Element>> Expect);
 
-/// <summary>Draws commands that grow a collection to some hundred elements, and change it anywhere.</summary>
+/// <summary>
+/// Generates random commands that grow a collection to a few hundred elements and modify it at any position, to
+/// exercise the tree of pages that stores a large collection.
+/// </summary>
 internal sealed class CollectionCommands(CollectionKind kind, SeededRandom random)
 {
     private const int Names = 300, Values = 50, NameDigits = 4, AddedMax = 12, StreamEntriesMax = 50;
 
-    /// <summary>A block of a stream has 4 KB, and is never split between nodes.</summary>
+    /// <summary>
+    /// Pads stream entries so that a stream spans several tree nodes. Its 4 KB blocks are never split between nodes.
+    /// </summary>
     private static readonly string Padding = new('p', 400);
 
     private int _lastId;
@@ -42,7 +49,7 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
         Parse,
         static state => state.Elements);
 
-    /// <summary>A read that searches the tree.</summary>
+    /// <summary>Returns a read of a few elements, which has to search the tree instead of scanning it.</summary>
     public CollectionRead ReadSome(string key)
     {
         int first = random.Below(kind == CollectionKind.Stream ? _lastId + 1 : Names), last = first + AddedMax;
@@ -64,7 +71,7 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
             state => state.Elements.Where(each => each.Name >= first && each.Name <= last).OrderBy(each => each.Name));
     }
 
-    /// <summary>Names have one length, so that their order as text is their order as numbers.</summary>
+    /// <summary>Pads a number with zeros, so that names sort the same as text and as numbers.</summary>
     private static string Text(int number) => Plain(number).PadLeft(NameDigits, '0');
 
     private static string Plain(int number) => number.ToString(CultureInfo.InvariantCulture);
@@ -118,7 +125,10 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
         },
         state => state.Without(each => each.Name == name));
 
-    /// <summary>Detaches subtrees, and sometimes leaves so little that the row is no longer paged.</summary>
+    /// <summary>
+    /// Returns a range removal, which detaches subtrees. Sometimes it leaves so few elements that the collection is no
+    /// longer paged.
+    /// </summary>
     private CollectionWrite RemoveRange(string key)
     {
         bool isMost = random.Chance(0.15);

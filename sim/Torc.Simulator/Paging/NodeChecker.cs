@@ -6,11 +6,15 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Paging;
 
 /// <summary>
-/// Checks that every node which a manifest or a lease reaches is stored, and in the end that no other node is. It looks
-/// at the stores during the run, because a replica that lacks a node fetches it from another, so clients rarely notice.
+/// Checks the tree nodes of paged collections. Every node that is reachable from a row's manifest, or from a lease
+/// (which pins a tree that is still in use), must be stored. At the end of the run, no other node may remain. The
+/// checker reads the stores directly during the run, because a replica fetches a missing node from a peer, so clients
+/// rarely notice.
 /// </summary>
 /// <param name="machines">The machines of the run.</param>
-/// <param name="isCorrupted">Whether bits were flipped on a machine's disks, which excuses it.</param>
+/// <param name="isCorrupted">
+/// Returns whether bits were flipped on a machine's disks, which exempts the machine from the checks.
+/// </param>
 internal sealed class NodeChecker(Machines machines, Func<int, bool> isCorrupted)
 {
     public const int Invariant = 25;
@@ -28,7 +32,7 @@ internal sealed class NodeChecker(Machines machines, Func<int, bool> isCorrupted
 
     private IEnumerable<SimulatedMachine> Intact => machines.Members.Where(machine => !isCorrupted(machine.Id));
 
-    /// <summary>Checks the machines in turn.</summary>
+    /// <summary>Checks one machine per interval, in round-robin order.</summary>
     public void Sample(long nowMicros)
     {
         if (nowMicros < _nextMicros)

@@ -50,7 +50,7 @@ public sealed record PagingCoverage
         + $"{CrashesInSweeps} in sweeps, {CheckedReads} checked reads, {OrphanChecks} orphan checks, "
         + $"up to {HeightMax} levels";
 
-    /// <summary>The counts of one process, which is ending.</summary>
+    /// <summary>Returns the counts of a process that is exiting.</summary>
     internal static PagingCoverage Of(NodeHost host, bool isCrash) => host.Shards.Aggregate(
         new PagingCoverage
         {
@@ -59,7 +59,10 @@ public sealed record PagingCoverage
         },
         static (sum, shard) => sum.Plus(Of(shard.Shard.Paging)));
 
-    /// <summary>Whether a checkpoint or a conversion has begun, and has not yet logged its manifest.</summary>
+    /// <summary>
+    /// Returns whether a checkpoint or a conversion to paged form is writing a collection's tree, and has not yet
+    /// logged the manifest that refers to it.
+    /// </summary>
     internal static bool IsCheckpointing(NodeHost host) => host.Shards.Any(static shard =>
         shard.Shard.Chunks.Owners.Any(static owner => owner.Runs<TreeCheckpoint>()));
 

@@ -7,7 +7,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Paging;
 
-/// <summary>What a run does to its paged collections, besides choosing tiny <see cref="PagingOptions"/>.</summary>
+/// <summary>
+/// The clients and faults with which a run stresses paged collections (large collections that are stored as trees), in
+/// addition to using tiny <see cref="PagingOptions"/>.
+/// </summary>
 public sealed record PagingWorkload
 {
     /// <summary>The share of ordinary runs that page their collections.</summary>
@@ -24,19 +27,29 @@ public sealed record PagingWorkload
 
     public long PauseMeanMicros { get; init; } = 40_000;
 
-    /// <summary>The chance that a read which must not wait misses the operating system's cache.</summary>
+    /// <summary>The chance that a non-blocking read misses the operating system's page cache.</summary>
     public double MissChance { get; init; }
 
-    /// <summary>The chance that a shard loses some of its clean nodes after a turn.</summary>
+    /// <summary>
+    /// The chance that a shard evicts some unmodified tree nodes from its cache after each batch of work.
+    /// </summary>
     public double DropChance { get; init; }
 
-    /// <summary>Kills and power losses wait until their machine is running a checkpoint or a sweep.</summary>
+    /// <summary>
+    /// Whether kills and power losses are delayed until their machine is checkpointing or garbage collecting a tree.
+    /// </summary>
     public bool AimsCrashes { get; init; }
 
-    /// <summary>The run continues until all leases have ended, and then no orphaned node may remain.</summary>
+    /// <summary>
+    /// Whether the run continues until all old trees are released and garbage collected, and then checks for orphaned
+    /// tree nodes.
+    /// </summary>
     public bool AwaitsCleanup { get; init; }
 
-    /// <summary>Makes a run page even its shortest collections. Each replica decides by itself when it does.</summary>
+    /// <summary>
+    /// Lowers a run's limits so that even small collections are paged. Each replica decides independently when to page
+    /// a collection.
+    /// </summary>
     public static RunSettings Into(RunSettings settings, SeededRandom random)
     {
         var workload = new PagingWorkload

@@ -11,7 +11,9 @@ internal sealed class PossibleStates
     private readonly List<Func<CollectionState, CollectionState>> _unanswered = [];
     private HashSet<(CollectionState State, int Included)> _states = [(CollectionState.Empty, 0)];
 
-    /// <summary>There are so many possibilities that the client should turn to another key.</summary>
+    /// <summary>
+    /// Whether there are too many possible states to track, so that the client should switch to a new key.
+    /// </summary>
     public bool IsTooUncertain => _unanswered.Count >= UnansweredMax || _states.Count > StatesMax;
 
     public bool MayBeEmpty => Reachable().Any(static possible => possible.State.Elements.IsEmpty);

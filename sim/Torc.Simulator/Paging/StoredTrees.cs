@@ -13,7 +13,7 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Paging;
 
-/// <summary>A node of a paged value, and the key that it belongs to.</summary>
+/// <summary>A tree node of a paged collection, and the key that it belongs to.</summary>
 internal readonly record struct StoredNode(ushort Partition, byte Keyspace, string Key, ChunkId Id)
 {
     public RecordKey RowKey => new(Keyspace, Partition, Encoding.Latin1.GetBytes(Key));
@@ -22,7 +22,9 @@ internal readonly record struct StoredNode(ushort Partition, byte Keyspace, stri
         new(KeyspaceSettings.NodesId, Partition, (byte[])[.. Id.ToArray(), Keyspace, .. Encoding.Latin1.GetBytes(Key)]);
 }
 
-/// <summary>Walks the trees of a shard straight from its store, between two turns.</summary>
+/// <summary>
+/// Walks the trees of a shard's paged collections directly in its store. The shard must not be running.
+/// </summary>
 internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
 {
     private const int RecordsPerScan = 1024;
@@ -34,7 +36,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
 
     public int HeightMax { get; private set; }
 
-    /// <summary>Walks the trees of all rows that no flush covers.</summary>
+    /// <summary>Walks the trees of all rows that are newer than the last FLUSHDB.</summary>
     public StoredTrees WalkRows()
     {
         for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
@@ -48,7 +50,9 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         return this;
     }
 
-    /// <summary>Walks the leased trees that the shard believes to be complete.</summary>
+    /// <summary>
+    /// Walks the trees that are pinned by a lease, if the shard believes that it has all their nodes.
+    /// </summary>
     public StoredTrees WalkLeases()
     {
         foreach (ChunkOwner owner in shard.Chunks.Owners)
@@ -90,7 +94,8 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
     }
 
     /// <summary>
-    /// Recovery could not read some records. The scrub has to fetch the nodes among them, or report the row as corrupt.
+    /// Returns whether a row may legitimately lack nodes because recovery found unreadable records: either the
+    /// background scrub is still fetching the lost nodes, or it has reported the row as corrupt.
     /// </summary>
     private bool IsUnderRepair(in RecordKey key) =>
         shard.Paging.Scrub.IsLogDamaged && (!shard.Paging.Scrub.IsIdle || shard.Chunks.IsDamaged(key));

@@ -5,8 +5,9 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Pipelines;
 
 /// <summary>
-/// Untagged keys that one client writes in a fixed order, once per round and in one pipeline. Each key holds the number
-/// of the last round that wrote it, so a key must never be seen behind a key of a later step.
+/// A sequence of keys without hash tags, which one client writes in a fixed order, with one pipeline per round. Each
+/// key stores the number of the last round that wrote it, so a reader must never find an older round in a key than in a
+/// key that is written after it.
 /// </summary>
 /// <remarks>
 /// The client abandons the chain after its first failed round, because a write whose outcome is unknown could take
@@ -16,14 +17,18 @@ internal sealed class KeyChain
 {
     private const int BulkCalls = 9, PairStep = 3;
 
-    private readonly HashSet<int> _excused = []; // commands of the last round that later ones may pass
+    // The failed commands of the last round, which later commands may overtake.
+    private readonly HashSet<int> _excused = [];
     private readonly List<(string Command, string[] Keys, int Step)> _commands = [];
 
     /// <param name="name">The prefix of the keys.</param>
-    /// <param name="hasBulk">Whether the first step is a bulk load, whose calls have no order among themselves.</param>
+    /// <param name="hasBulk">
+    /// Whether the first step is a bulk load: a long series of SETs, which may take effect in any order.
+    /// </param>
     public KeyChain(string name, bool hasBulk)
     {
-        // SETRANGE cannot join a group, so the pipeline also has to wait for a command that runs alone.
+        // SETRANGE cannot be committed in a batch with other commands, so it tests that the pipeline also waits for a
+        // command that runs alone.
         string[] steps = ["SET", "INCR", "SETRANGE", "MSET", "SET", "GETSET"];
         for (int step = 0; step < steps.Length; step++)
         {
@@ -37,7 +42,7 @@ internal sealed class KeyChain
         Toggled = [name + ".on", name + ".too"];
     }
 
-    /// <summary>In the order in which they are written.</summary>
+    /// <summary>The keys, in the order in which they are written.</summary>
     public string[] Keys { get; }
 
     /// <summary>Two keys that are created together and deleted together.</summary>
@@ -52,9 +57,13 @@ internal sealed class KeyChain
         return [.. _commands.Select(command => Words(command.Command, command.Keys, value)), toggle];
     }
 
-    /// <summary>Takes the replies to a failed round, and returns how they break the order, if they do.</summary>
+    /// <summary>
+    /// Records the replies to a failed round. Returns a description if they violate the pipeline order, or else null.
+    /// </summary>
     /// <param name="replies">Null if the connection was lost.</param>
-    /// <param name="stopsAtTimeout">Whether the node had received the whole pipeline, and had to stop it.</param>
+    /// <param name="stopsAtTimeout">
+    /// Whether the node received the whole pipeline at once, and must therefore skip the commands after a timeout.
+    /// </param>
     public string? OnFailed(RespValue[]? replies, bool stopsAtTimeout)
     {
         int? timedOut = null;
@@ -71,13 +80,16 @@ internal sealed class KeyChain
         return null;
     }
 
-    /// <summary>Describes how two keys' rounds show part of a transaction, or returns null.</summary>
+    /// <summary>Returns a description if the two reads saw only part of an MSET, or else null.</summary>
     public string? FindTear(KeyRound one, KeyRound other) =>
         CommandOf(one.Key) == CommandOf(other.Key) && one.Round != other.Round
             ? $"one MSET wrote both keys, but {one} and {other}"
             : null;
 
-    /// <summary>Describes how a read breaks the order, given another read that was no later, or returns null.</summary>
+    /// <summary>
+    /// Returns a description if two reads saw the writes out of order, or else null. <paramref name="seenFirst"/> must
+    /// have been read no later than <paramref name="seenNext"/>.
+    /// </summary>
     public string? FindDisorder(KeyRound seenFirst, KeyRound seenNext)
     {
         int earlier = CommandOf(seenNext.Key);

@@ -20,7 +20,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     private const long PatienceMicros = 20_000_000, StartMicros = 3_000_000;
 
     private readonly KeyChain?[] _chains = new KeyChain?[workload.Writers];
-    private readonly HashSet<KeyChain> _failedChains = []; // still read, until their writers begin new ones
+    private readonly HashSet<KeyChain> _failedChains = []; // Readers use these until their writers start new chains.
     private readonly List<Observation> _observations = [];
     private readonly List<Violation> _violations = [];
     private readonly HashSet<Client> _writing = [];
@@ -29,7 +29,10 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     /// <summary>The reads that were answered without an error.</summary>
     public int Reads { get; private set; }
 
-    /// <summary>No writer waits for replies, which may excuse what a reader has seen.</summary>
+    /// <summary>
+    /// Whether no writer is waiting for replies. An outstanding reply may be an error that explains an apparent
+    /// reordering.
+    /// </summary>
     public bool IsQuiet => _writing.Count == 0;
 
     public void Start()
@@ -42,7 +45,9 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         }
     }
 
-    /// <param name="holdsUntil">Until when no fault can have destroyed a key's acknowledged writes.</param>
+    /// <param name="holdsUntil">
+    /// Returns the time after which a fault may have destroyed a key's acknowledged writes.
+    /// </param>
     /// <param name="hasCountedHints">A sloppy quorum may have acknowledged writes that reads cannot see yet.</param>
     public IEnumerable<Violation> Check(Func<string, long> holdsUntil, bool hasCountedHints) => _observations
         .Where(seen => seen.Keys.All(key => seen.Micros <= holdsUntil(key)))
@@ -85,7 +90,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     {
         if (_chains[client.Number] is not { } chain || _failedChains.Remove(chain))
             _chains[client.Number] = chain = new KeyChain($"chain{++_chainCount}", hasBulk: client.Random.Chance(0.5));
-        // The only shard of a standalone node starts all commands at once.
+        // A standalone node with one shard starts all commands at once, so it cannot stop after a timeout.
         bool stopsAtTimeout =
             context.Network.Options.SplitChance == 0 && client.Machine.Host?.Node.View.IsStandalone == false;
         _writing.Add(client);
@@ -126,7 +131,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         }
     }
 
-    /// <summary>The rounds were read at once, or else in the order given.</summary>
+    /// <summary>Checks the rounds that a reader saw. They were read either atomically or in the given order.</summary>
     private void Observe(Client client, KeyChain chain, KeyRound[] rounds, bool isAtomic)
     {
         IEnumerable<(KeyRound First, KeyRound Next)> pairs = rounds
@@ -143,7 +148,8 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     private void Observe(Client client, string[] keys, Func<string?> findDisorder, string? tear)
     {
         Reads++;
-        if (tear is not null || findDisorder() is not null) // the writer's replies may still excuse a disorder
+        // A reordering is evaluated again at the end, because an error reply to the writer may still explain it.
+        if (tear is not null || findDisorder() is not null)
             _observations.Add(new Observation(context.Queue.NowMicros, keys, tear, findDisorder));
         Pause(client);
     }

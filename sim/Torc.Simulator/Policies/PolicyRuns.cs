@@ -8,14 +8,17 @@ using Torc.Storage;
 
 namespace Torc.Simulator.Policies;
 
-/// <summary>Runs in which one keyspace is linearizable and another keeps siblings. Seeds take turns at every pair of six families of faults.</summary>
+/// <summary>
+/// Generates runs in which one database is linearizable and another keeps siblings (concurrent values). Consecutive
+/// seeds cycle through all pairs of six fault families.
+/// </summary>
 public static class PolicyRuns
 {
     public const int Pairs = 15;
 
     private const long DayMs = 86_400_000;
 
-    /// <summary>The last has none: there an operator changes the members.</summary>
+    /// <summary>The fault families. The last is empty, and stands for topology changes.</summary>
     private static readonly FaultKind[][] Families =
     [
         [FaultKind.CutOneWay, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Flap],
@@ -29,11 +32,18 @@ public static class PolicyRuns
     public static RunSettings Into(RunSettings settings, ulong seed)
     {
         SeededRandom random = new SeededRandom(seed).Fork("policies");
-        (int first, int second) = Enumerable.Range(0, Families.Length).SelectMany(static last => Enumerable.Range(0, last).Select(other => (other, last))).ElementAt((int)(seed % Pairs));
+        (int first, int second) = Enumerable.Range(0, Families.Length)
+            .SelectMany(static last => Enumerable.Range(0, last).Select(other => (other, last)))
+            .ElementAt((int)(seed % Pairs));
         RunSettings drawn = WithPolicies(settings.Nodes < 3 ? settings with { Nodes = 3, Copies = 3 } : settings);
         return drawn with
         {
-            Faults = settings.Faults with { Kinds = [.. Families[first], .. Families[second]], IntervalMeanMicros = random.Between(500_000, 5_000_000), ClockJumpMsMax = DayMs },
+            Faults = settings.Faults with
+            {
+                Kinds = [.. Families[first], .. Families[second]],
+                IntervalMeanMicros = random.Between(500_000, 5_000_000),
+                ClockJumpMsMax = DayMs
+            },
             Changes = Families[second].Length == 0 ? ChangeOptions.Draw(random) : ChangeOptions.None,
             Storage = settings.Storage with { Durability = Durability.Always },
             SiblingClients = 3,
@@ -41,7 +51,10 @@ public static class PolicyRuns
         };
     }
 
-    /// <summary>All commands on a key are held to one order, also SET and DEL, with deadlines, and at whatever level a client asks for.</summary>
+    /// <summary>
+    /// Enables the two conflict policies, and checks all commands for linearizability, including SET, DEL and expiry,
+    /// at any consistency level.
+    /// </summary>
     internal static RunSettings WithPolicies(RunSettings settings) => settings with
     {
         HasPolicies = true,

@@ -9,8 +9,9 @@ using Torc.Simulator.Runs;
 namespace Torc.Simulator.Policies;
 
 /// <summary>
-/// Clients that fill carts: each reads the values of one, and puts their union with one more item. Invariant 20: no item that was acknowledged is lost, and no value stays that an
-/// acknowledged put has replaced.
+/// Clients that fill shopping carts in a database with siblings (concurrent values). Each client reads all values of a
+/// cart, and writes back their union plus a new item. They check invariant 20: no acknowledged item is lost, and no
+/// value survives after an acknowledged write has replaced it.
 /// </summary>
 internal sealed class SiblingClients
 {
@@ -34,7 +35,8 @@ internal sealed class SiblingClients
         (_plan, _random) = (plan, random);
         _reader = new Caller(context, FirstClient + clients, random.Fork("reader")) { Level = ConsistencyLevel.All };
         for (int client = 0; client < clients; client++)
-            _callers.Add(new Caller(context, FirstClient + client, random.Fork($"client {client}")) { Level = LevelsOfClients[client % LevelsOfClients.Length] });
+            _callers.Add(
+                new Caller(context, FirstClient + client, random.Fork($"client {client}")) { Level = LevelsOfClients[client % LevelsOfClients.Length] });
     }
 
     /// <summary>Reads that found more than one value.</summary>
@@ -48,7 +50,9 @@ internal sealed class SiblingClients
 
     public void Stop() => _stopped = true;
 
-    /// <summary>After the run, with all nodes well and all clients quiet.</summary>
+    /// <summary>
+    /// Reads the final values of each cart. Call it once all nodes are healthy and all clients are idle.
+    /// </summary>
     public void Read()
     {
         if (_carts.Find(static cart => cart.Found is null) is not { } cart)
@@ -63,7 +67,9 @@ internal sealed class SiblingClients
         }));
     }
 
-    /// <param name="mayHaveLost">Some node has lost data: it may have had what no other one had yet.</param>
+    /// <param name="mayHaveLost">
+    /// Whether any node has lost data, which may include writes that were not yet replicated.
+    /// </param>
     public IEnumerable<Violation> Check(bool mayHaveLost) => _carts.Where(static cart => cart.Found is not null)
         .Select(cart => cart.FaultOf(cart.Found!, mayHaveLost) is { } fault ? new Violation(Invariant, $"{cart.Key}: {fault}") : null).OfType<Violation>();
 
@@ -71,7 +77,10 @@ internal sealed class SiblingClients
 
     private static ulong[] ValuesOf(RespValue reply) => [.. reply.Items[1].Items.Select(static value => Parse(value.Text))];
 
-    /// <summary>A move keeps what a majority of the copies has.</summary>
+    /// <summary>
+    /// Returns whether a write at this level must survive the run. A partition move is only guaranteed to preserve
+    /// writes that a majority of the replicas has.
+    /// </summary>
     private bool IsKept(ConsistencyLevel level) => _plan.Changes.IsEmpty || (level == ConsistencyLevel.Quorum && !_plan.Settings.Sloppy);
 
     private void Pause(Caller caller) => caller.After(1 + (long)_random.Exponential(PauseMeanMicros), () =>
@@ -115,7 +124,9 @@ internal sealed class SiblingClients
         });
     }
 
-    /// <summary>An item is a bit. Each put adds one that no other adds, so no two puts have one value.</summary>
+    /// <summary>
+    /// A cart, whose value is a bitmap of items. Each write adds a unique bit, so all written values are distinct.
+    /// </summary>
     private sealed record Cart(string Key)
     {
         public int Items { get; set; }

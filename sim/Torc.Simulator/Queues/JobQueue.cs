@@ -22,18 +22,18 @@ internal sealed class JobQueue(QueueWorkload workload)
     private readonly List<(string Token, long Position)> _acknowledged = [];
     private int _tokens;
 
-    /// <summary>The log, and then the lists.</summary>
+    /// <summary>The key of the log, followed by the keys of the job lists.</summary>
     public string[] Keys { get; } =
         [.. Enumerable.Range(0, workload.Lists + 1).Select(n => workload.IsTagged ? $"{{jobs}}{n}" : $"jobs{n}")];
 
     public string[][] ReadAll =>
         [["MULTI"], .. Keys.Select(static key => (string[])["LRANGE", key, "0", "-1"]), ["EXEC"]];
 
-    /// <summary>Calls that give each list its jobs, and that may be repeated.</summary>
+    /// <summary>Idempotent commands that fill each list with its initial jobs.</summary>
     public string[][] Fill =>
         [.. Keys[1..].Select(key => (string[])["EVAL", FillScript, "2", key, key + ":filled", .. JobsOf(key)])];
 
-    /// <summary>Returns a pipeline, and what to do with its replies.</summary>
+    /// <summary>Returns a pipeline that moves a job, and a callback that records its replies.</summary>
     public (string[][] Commands, Action<RespValue[]> OnReplies) NextMove(SeededRandom random)
     {
         int first = random.Below(workload.Lists);

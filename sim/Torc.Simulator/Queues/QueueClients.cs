@@ -5,7 +5,10 @@ using Torc.Simulator.Clients;
 
 namespace Torc.Simulator.Queues;
 
-/// <summary>Clients on all nodes that compete for one <see cref="JobQueue"/>, so that its keys get a home.</summary>
+/// <summary>
+/// Clients on all nodes that compete for one <see cref="JobQueue"/>. The contention makes the cluster assign its keys a
+/// home: a single shard that runs all transactions on them.
+/// </summary>
 internal sealed class QueueClients(QueueWorkload workload, CallerContext context, SeededRandom random) : PacedClients
 {
     public const int Invariant = 24;
@@ -57,7 +60,7 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
 
     protected override void Connect(Client client) => client.Caller.Connect(PatienceMicros, () => Move(client));
 
-    /// <summary>All clients send at the same moments.</summary>
+    /// <summary>Pauses until the next multiple of the period, so that all clients send at the same time.</summary>
     protected override long NextPauseMicros(Client client) =>
         workload.PeriodMicros - (context.Queue.NowMicros % workload.PeriodMicros);
 
@@ -73,7 +76,8 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
         client.Caller.Call(commands, PatienceMicros, replies =>
         {
             long micros = context.Queue.NowMicros - sentMicros;
-            if (replies is not null && !_isReading) // the final read may have missed a later call
+            // Ignore replies once the final read has begun, because that read may not include the call.
+            if (replies is not null && !_isReading)
                 onReplies(replies);
             if (HasSucceeded(replies))
                 Moves++;

@@ -21,7 +21,9 @@ public sealed record QueueWorkload
     /// <summary>All clients send at multiples of this time, so that even a few of them compete.</summary>
     public long PeriodMicros { get; init; } = 250_000;
 
-    /// <summary>At the default, some nodes of a new cluster may still refuse commands.</summary>
+    /// <summary>
+    /// The time at which the clients start. With the default, some nodes of a new cluster may still refuse commands.
+    /// </summary>
     public long StartMicros { get; init; } = 1_000_000;
 
     /// <summary>If set, an error or a slower reply is a violation.</summary>

@@ -18,7 +18,10 @@ public static class RecoveryRun
     private const int WritesInFlight = 256;
     private const long PatienceMicros = 600_000_000;
 
-    /// <param name="rowsPerNode">Also the repair rate in bytes per second, so that it hardly affects the time.</param>
+    /// <param name="rowsPerNode">
+    /// The number of rows on each node. It is also used as the repair rate in bytes per second, so that the measured
+    /// time hardly depends on it.
+    /// </param>
     public static RecoveryResult Measure(int nodes, ulong seed, int rowsPerNode = 4_000)
     {
         RunSettings settings = LoadedCluster.Calm with

@@ -11,11 +11,13 @@ using Torc.Simulator.Transactions;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// The <see cref="Provocation"/> for defects of the commit protocol. Transactions compete for a few untagged keys, and
-/// messages are often so late that replicas recover a batch while its coordinator is still at work.
+/// Settings that expose the deliberate defects of the commit protocol (see <see cref="Provocation"/>). Transactions
+/// compete for a few keys without hash tags, and messages are often so late that replicas start to recover a write
+/// batch while its coordinator is still committing it.
 /// </summary>
 internal static class CommitProvocation
 {
+    /// <summary>The numbers of the key groups in the transaction workload.</summary>
     private const int Accounts = 1, Texts = 3;
 
     public static RunSettings Of(Defect defect) => defect switch
@@ -36,7 +38,10 @@ internal static class CommitProvocation
         _ => On(Accounts, FaultKind.CutBothWays, FaultKind.Pause),
     };
 
-    /// <summary>While a link is cut, two nodes coordinate one key, so an audit's holds exclude no transfer.</summary>
+    /// <summary>
+    /// Settings for the ledger workload. While a link is cut, two nodes coordinate the same key, so a transfer can
+    /// change accounts that an audit script has reserved at the other coordinator.
+    /// </summary>
     public static RunSettings OfAudits() => new()
     {
         Nodes = 5,
@@ -47,7 +52,9 @@ internal static class CommitProvocation
         Ledger = new LedgerWorkload { Clients = 8, PauseMeanMicros = 20_000 },
     };
 
-    /// <summary>Keys have different replicas, and messages to some of them are late or cut off.</summary>
+    /// <summary>
+    /// Settings for pipeline defects. Keys have different replicas, and messages to some of them are late or lost.
+    /// </summary>
     public static RunSettings OfPipelines(Defect defect)
     {
         RunSettings settings = On(Accounts, FaultKind.CutBothWays, FaultKind.Pause);
@@ -64,7 +71,10 @@ internal static class CommitProvocation
         };
     }
 
-    /// <summary>A job queue's home often seems stalled, before or after it has committed an envelope.</summary>
+    /// <summary>
+    /// Settings for the job queue workload. The shard that runs the queue's transactions (its home) often seems
+    /// stalled, before or after it commits the transactions that another node has forwarded.
+    /// </summary>
     public static RunSettings OfQueues() => On(Accounts, FaultKind.CutOneWay, FaultKind.Pause) with
     {
         Nodes = 5,

@@ -1,56 +1,73 @@
 namespace Torc.Simulator.Runs;
 
-/// <summary>Deliberate defects of the world around the node, to show that the checkers catch what such a bug would do.</summary>
+/// <summary>
+/// Deliberate defects, which prove that the checkers would catch the corresponding bugs. They are injected through
+/// messages, disks and clocks, without changing the production code.
+/// </summary>
+/// <remarks>
+/// The names are the values of <c>--defect</c>, and some use their own terms: a "unit" is a transaction, a "change" is
+/// a read-modify-write and its "name" is its request ID, a "copy" is a replica, and a "register" is a key in a
+/// linearizable database.
+/// <para>In the descriptions, a promise is a replica's Paxos commitment to reject older writes, and a base is the row
+/// that an update was computed from. A hold reserves a key at its coordinator for a transaction. A commit record is the
+/// replicated decision on a write batch. An envelope forwards transactions to their home, the shard that runs all
+/// transactions on some busy keys, and its request record stores the outcome. An outbox is a row that buffers change
+/// feed entries until a relay moves them to the feed's stream.</para>
+/// </remarks>
 public enum Defect
 {
     None,
 
-    /// <summary>Replies leave before the log is durable.</summary>
+    /// <summary>Replies are sent before the log is synced.</summary>
     ReplyBeforeSync,
 
-    /// <summary>Without syncs, replies leave before the operating system has the log.</summary>
+    /// <summary>
+    /// With a durability mode that does not wait for syncs, replies are sent before the log is even written.
+    /// </summary>
     ReplyBeforeWrite,
 
     /// <summary>Disks acknowledge syncs and do nothing.</summary>
     LyingDisk,
 
-    /// <summary>A wiped node keeps its birth, so that it takes its empty copies for complete.</summary>
+    /// <summary>A wiped node keeps its data directory ID, so it treats its empty replicas as in sync.</summary>
     WipeUnnoticed,
 
-    /// <summary>Every copy claims to count, whatever it lost.</summary>
+    /// <summary>Every replica claims to be in sync, even after it has lost data.</summary>
     IncompleteCounts,
 
-    /// <summary>A replica calls a write applied that something later covers.</summary>
+    /// <summary>A replica reports a write as applied although a newer version supersedes it.</summary>
     OutrankedIsApplied,
 
     /// <summary>The wall clock of every node stands still, so that nothing expires.</summary>
     StoppedWallClock,
 
-    /// <summary>Hints count towards the levels of keyspaces that are meant to be strict.</summary>
+    /// <summary>Hints count toward the consistency level in databases without sloppy quorums.</summary>
     HintCountedInStrict,
 
-    /// <summary>A fallback acknowledges hints and keeps none.</summary>
+    /// <summary>A fallback node acknowledges hints without storing them.</summary>
     HintDroppedBeforeAck,
 
-    /// <summary>Reads that were asked for at a quorum are answered by one replica.</summary>
+    /// <summary>Quorum reads are answered by a single replica.</summary>
     WeakReads,
 
-    /// <summary>Acknowledgements to other nodes leave before the log is durable.</summary>
+    /// <summary>Acknowledgments are sent to peers before the log is synced.</summary>
     AckBeforeSync,
 
-    /// <summary>Replies to reads leave before what they observed is durable.</summary>
+    /// <summary>A read returns data that is not yet durable.</summary>
     ReadBeforeSync,
 
-    /// <summary>A repair gives the row that it brings a new version.</summary>
+    /// <summary>A repair gives the copied row a new version.</summary>
     RepairRestamps,
 
     /// <summary>A replica acknowledges repairs and stores nothing.</summary>
     RepairNotStored,
 
-    /// <summary>A replica gives the deadlines that it is sent a new version.</summary>
+    /// <summary>A replica gives each expiry time that it receives a new version.</summary>
     ExpiryStampedAfresh,
 
-    /// <summary>An acknowledgement of an operation that is over counts for the one that took its place.</summary>
+    /// <summary>
+    /// A late acknowledgment for a finished operation counts for the operation that has reused its slot.
+    /// </summary>
     LateAckCounts,
 
     /// <summary>The digests of a read always match.</summary>
@@ -59,52 +76,56 @@ public enum Defect
     /// <summary>The roots of Merkle trees always match.</summary>
     RootsAlwaysMatch,
 
-    /// <summary>A replica stores a row and leaves its Merkle leaf.</summary>
+    /// <summary>A replica stores a row without updating its Merkle tree leaf.</summary>
     LeafNotUpdated,
 
-    /// <summary>A replica that cannot read a record says that there is none.</summary>
+    /// <summary>A replica reports an unreadable record as not found.</summary>
     UnreadableIsNotFound,
 
-    /// <summary>A request that another node passed on is run twice.</summary>
+    /// <summary>A forwarded request runs twice.</summary>
     ForwardRunTwice,
 
-    /// <summary>A node's actor stays the same over restarts.</summary>
+    /// <summary>
+    /// A node keeps its actor ID, the part of a timestamp that identifies the process, across restarts.
+    /// </summary>
     ActorReused,
 
     /// <summary>Tombstones are forgotten before every replica has seen them.</summary>
     TombstoneDroppedEarly,
 
-    /// <summary>Replicas act on requests of every epoch.</summary>
+    /// <summary>Replicas accept requests from any cluster map epoch.</summary>
     StaleEpochAccepted,
 
-    /// <summary>While a partition moves its present set alone meets levels: newcomers count and store nothing.</summary>
+    /// <summary>While a partition moves, its new replicas count toward quorums without storing the writes.</summary>
     QuorumInOneSet,
 
     /// <summary>A voter that restarts has forgotten its vote.</summary>
     VoteForgotten,
 
-    /// <summary>A node that restarts has forgotten up to where its keyspaces were flushed.</summary>
+    /// <summary>A restarted node has lost its flush watermarks, the timestamps of its last FLUSHDBs.</summary>
     FloorForgotten,
 
-    /// <summary>A node that learns that it was removed goes on as the member that it was.</summary>
+    /// <summary>A node keeps acting as a member after it learns that it was removed.</summary>
     RemovedNotFenced,
 
-    /// <summary>Replicas answer a read before a change, and promise nothing.</summary>
+    /// <summary>Replicas answer the read of a read-modify-write without making a promise.</summary>
     PromiseNotGiven,
 
-    /// <summary>A write that a replica refuses because of a promise counts as taken.</summary>
+    /// <summary>A write that a replica rejects because of a promise counts as applied.</summary>
     PromisedIsApplied,
 
-    /// <summary>Rows reach other replicas without the names of the changes in them.</summary>
+    /// <summary>Rows are replicated without the request IDs of their updates.</summary>
     ChangesUnnamed,
 
-    /// <summary>A change that is given to another coordinator gets a new name.</summary>
+    /// <summary>An update gets a new request ID when it is retried at another coordinator.</summary>
     ChangeRenamed,
 
-    /// <summary>Coordinators take every earlier change of a key for settled, and drop its name.</summary>
+    /// <summary>
+    /// Coordinators drop the request IDs of a key's earlier updates, although those may still be retried.
+    /// </summary>
     SettledTooEarly,
 
-    /// <summary>Replicas store a set without the member that came last.</summary>
+    /// <summary>Replicas store a set without its newest member.</summary>
     AddLost,
 
     /// <summary>Replicas keep members of a set that were removed.</summary>
@@ -113,7 +134,7 @@ public enum Defect
     /// <summary>Replicas store the elements of a list in another order.</summary>
     OrderLost,
 
-    /// <summary>Replicas keep the element that was taken from a list.</summary>
+    /// <summary>Replicas keep an element that was popped from a list.</summary>
     PopForgotten,
 
     /// <summary>Replicas keep the old scores of a sorted set.</summary>
@@ -122,37 +143,40 @@ public enum Defect
     /// <summary>Replicas keep the old values of a hash.</summary>
     FieldKept,
 
-    /// <summary>Replicas store a stream without the entry that came last.</summary>
+    /// <summary>Replicas store a stream without its newest entry.</summary>
     EntryLost,
 
-    /// <summary>Replicas keep the group of a stream as it was before entries were given to a consumer.</summary>
+    /// <summary>Replicas do not record that a consumer group has delivered entries.</summary>
     DeliveryForgotten,
 
-    /// <summary>Of the keys that a unit changes some stay as they were, and its client is told that all is done.</summary>
+    /// <summary>A transaction reports success, but does not write some of its keys.</summary>
     UnitKeyUnwritten,
 
-    /// <summary>Copies take one key of those that a unit changes in their partition.</summary>
+    /// <summary>Replicas apply only the first key of a transaction's write batch for their partition.</summary>
     SetTorn,
 
-    /// <summary>A client that waits for a key is not told when something is there.</summary>
+    /// <summary>A client that is blocked on a key is not woken when an element arrives.</summary>
     WakeUpForgotten,
 
-    /// <summary>Replicas store a number that several data centres count as its sum.</summary>
+    /// <summary>
+    /// Replicas store only the sum of a counter that several data centers increment, and lose the separate totals that
+    /// a merge needs.
+    /// </summary>
     SumStored,
 
-    /// <summary>A replica stores a document, and its index keeps the entry of before.</summary>
+    /// <summary>A replica stores a document, but its index keeps the old entry.</summary>
     IndexEntryKept,
 
-    /// <summary>The copies that a query compares always seem to agree.</summary>
+    /// <summary>The replicas that a query compares always seem to agree.</summary>
     QueryMarksAlwaysMatch,
 
-    /// <summary>Reads of a hot key share a round that began before they came.</summary>
+    /// <summary>Reads of a hot key join a shared quorum read that began before they arrived.</summary>
     RoundJoinedLate,
 
-    /// <summary>A watcher is not told that a key is gone.</summary>
+    /// <summary>A prefix watcher is not notified of deleted keys.</summary>
     WatchOmitsDeletes,
 
-    /// <summary>A watcher is told of new keys, and not of new values.</summary>
+    /// <summary>A prefix watcher is notified of new keys, but not of changed values.</summary>
     WatchOmitsValues,
 
     /// <summary>The coordinator of a one-round command stores the row before a peer has accepted it.</summary>
@@ -164,10 +188,14 @@ public enum Defect
     /// <summary>A replica accepts a proposal although its row is newer than the base.</summary>
     ProposalBaseIgnored,
 
-    /// <summary>A proposed row records no request IDs, so a fallback applies the command again.</summary>
+    /// <summary>
+    /// A proposed row records no request IDs, so a command that falls back to two rounds is applied again.
+    /// </summary>
     ProposalWithoutRequestIds,
 
-    /// <summary>Commands take one round on five replicas, of which two are no majority.</summary>
+    /// <summary>
+    /// One-round commands are used with five replicas, where the coordinator and one peer are not a majority.
+    /// </summary>
     ProposalToFiveReplicas,
 
     /// <summary>A replica that has collected a tombstone accepts a proposal that builds on the deleted value.</summary>
@@ -185,43 +213,50 @@ public enum Defect
     /// <summary>A one-round command that changes nothing trusts the local row.</summary>
     NoEffectNotConfirmed,
 
-    /// <summary>A node that restarts has forgotten what it promised.</summary>
+    /// <summary>A restarted node has lost its promises.</summary>
     PromiseNotLogged,
 
-    /// <summary>It has forgotten that, and which run it is: so it stamps a change as it stamped another.</summary>
+    /// <summary>
+    /// A restarted node has lost its promises and reuses its actor ID, so it gives two updates the same timestamp.
+    /// </summary>
     StampUsedAgain,
 
-    /// <summary>A read of a register shows what is half done, and does not finish it.</summary>
+    /// <summary>A linearizable read returns a partly replicated write without writing it back to a quorum.</summary>
     ReadNotFinished,
 
-    /// <summary>A register that a clock takes for expired is not deleted.</summary>
+    /// <summary>A linearizable key that has expired by one node's clock is not deleted on the other replicas.</summary>
     ExpiryNotDecided,
 
-    /// <summary>While a register moves its present set alone is a quorum: newcomers count and store nothing.</summary>
+    /// <summary>Like <see cref="QuorumInOneSet"/>, in a linearizable database.</summary>
     RegisterInOneSet,
 
-    /// <summary>A change builds on the row of its coordinator, whatever those that promised have accepted.</summary>
+    /// <summary>
+    /// An update uses its coordinator's row as the base, and ignores newer rows on the replicas that promised.
+    /// </summary>
     AcceptedRowIgnored,
 
-    /// <summary>A copy promises and accepts for a quorum before it has caught up.</summary>
+    /// <summary>A wiped replica takes part in Paxos quorums before it has caught up.</summary>
     WipedCopyVotes,
 
-    /// <summary>A copy tells that it has accepted a change before its log has it.</summary>
+    /// <summary>A replica acknowledges that it has accepted an update before its log is synced.</summary>
     AcceptanceNotLogged,
 
-    /// <summary>In a linearizable keyspace SET asks nobody, and low levels stay low.</summary>
+    /// <summary>
+    /// A database ignores its conflict policy. In a linearizable database, SET then skips consensus, and weak
+    /// consistency levels are not raised to a quorum.
+    /// </summary>
     PolicyIgnored,
 
-    /// <summary>Replicas store the last put in the place of all siblings.</summary>
+    /// <summary>Replicas replace all siblings (concurrent values) of a key with the last write.</summary>
     SiblingsDropped,
 
     /// <summary>A replica prepares a write although its row is newer than the one that was read.</summary>
     BaseUnchecked,
 
-    /// <summary>The same for a key that the transaction holds.</summary>
+    /// <summary>Like <see cref="BaseUnchecked"/>, for a key that the transaction holds.</summary>
     HeldBaseUnchecked,
 
-    /// <summary>A replica prepares a write below a promise.</summary>
+    /// <summary>A replica prepares a write that is older than a version that it has promised.</summary>
     PrepareIgnoresPromise,
 
     /// <summary>A replica confirms a read of a row that it does not have yet.</summary>
@@ -236,7 +271,7 @@ public enum Defect
     /// <summary>The vote of a replica that is catching up counts toward a batch's quorum.</summary>
     UnsyncedVoteCounts,
 
-    /// <summary>A vote counts although its replica has begun to catch up since.</summary>
+    /// <summary>A vote counts although its replica has since lost data and begun to catch up.</summary>
     WipedVoteCounts,
 
     /// <summary>A replica prepares a batch from an older epoch of the partition.</summary>
@@ -254,7 +289,10 @@ public enum Defect
     /// <summary>A transaction does not rewrite a held key that it only reads, although replicas disagreed.</summary>
     HeldReadNotRewritten,
 
-    /// <summary>A coordinator asks a replica again after its restart, which erased the catch-ups it served.</summary>
+    /// <summary>
+    /// A coordinator resends a prepare to a restarted replica, which no longer knows which peers have lost data and
+    /// caught up from it.
+    /// </summary>
     RestartedVoterCounts,
 
     /// <summary>A peer commits early while the partition moves, when two replicas are not a quorum.</summary>
@@ -305,13 +343,13 @@ public enum Defect
     /// <summary>A replica that never prepared a batch counts as having applied it.</summary>
     NonVoterConfirms,
 
-    /// <summary>Every run of a node uses the same commit record, and counts its sequence from the start.</summary>
+    /// <summary>After a restart, a node reuses the same commit record and starts its sequence numbers over.</summary>
     RecordReusedAfterRestart,
 
     /// <summary>An acceptor ignores its promise if repair has already brought it the proposal.</summary>
     CopiedAcceptCounts,
 
-    /// <summary>An acceptance counts although its replica has begun to catch up since.</summary>
+    /// <summary>An acceptance counts although its replica has since lost data and begun to catch up.</summary>
     WipedAcceptorCounts,
 
     /// <summary>A replica keeps the locks of a batch whose commit record has been reused.</summary>
@@ -326,25 +364,25 @@ public enum Defect
     /// <summary>A connection's writes to different keys overlap.</summary>
     PipelineNotOrdered,
 
-    /// <summary>The command after a bulk load starts when one replica has the load.</summary>
+    /// <summary>The command after a bulk load starts when only one replica has the load's writes.</summary>
     BulkLoadOvertaken,
 
-    /// <summary>A pipeline continues behind a write whose outcome is unknown.</summary>
+    /// <summary>A pipeline continues after a write whose outcome is unknown.</summary>
     PipelineOutlivesTimeout,
 
     /// <summary>MGET, EXISTS and pipelined reads read each key separately.</summary>
     KeysReadSeparately,
 
-    /// <summary>Those reads trust their copies of the rows, whatever the validation round says.</summary>
+    /// <summary>MGET, EXISTS and pipelined reads return the rows that they fetched, even if validation fails.</summary>
     MultiKeyReadNotValidated,
 
     /// <summary>A home commits an envelope without its request record.</summary>
     RequestRecordNotWritten,
 
-    /// <summary>Replicas prepare an envelope although its request record says that it was cancelled.</summary>
+    /// <summary>Replicas prepare an envelope although its request record says that it was canceled.</summary>
     CancelledEnvelopeCommits,
 
-    /// <summary>A settlement cancels an envelope although its request record has results.</summary>
+    /// <summary>The sender of an unanswered envelope cancels it, although its request record has results.</summary>
     CommittedEnvelopeCancelled,
 
     /// <summary>A home says that an envelope has not run, although its batch may commit.</summary>
@@ -353,7 +391,7 @@ public enum Defect
     /// <summary>A request record loses its version when its value expires.</summary>
     ExpiredRecordForgotten,
 
-    /// <summary>A home runs an envelope although its origin has other settings or rights.</summary>
+    /// <summary>A home runs an envelope although the sender has different settings or ACL rules.</summary>
     OtherSettingsAccepted,
 
     /// <summary>Peers commit early although the coordinator has not synced its own part.</summary>
@@ -392,16 +430,18 @@ public enum Defect
     /// <summary>A site accepts a commit although a replica that voted has lost its disk.</summary>
     SiteVoteAfterWipe,
 
-    /// <summary>A sweep deletes the nodes of leased trees.</summary>
+    /// <summary>
+    /// Garbage collection deletes the nodes of a paged collection's tree while the tree is still leased.
+    /// </summary>
     SweepIgnoresLeases,
 
-    /// <summary>A sweep deletes the nodes that were stored for a manifest that is still to come.</summary>
+    /// <summary>Garbage collection deletes new tree nodes before the manifest that refers to them is stored.</summary>
     SweepIgnoresClaims,
 
-    /// <summary>Trees that a row no longer has are never swept.</summary>
+    /// <summary>Trees that no row refers to anymore are never garbage collected.</summary>
     RetiredTreeForgotten,
 
-    /// <summary>APPEND changes a covered key without an entry in its outbox.</summary>
+    /// <summary>APPEND changes a key that a change feed covers, without adding an entry to its outbox.</summary>
     ChangeNotCaptured,
 
     /// <summary>The retry of a covered write is not recognized by its request ID.</summary>

@@ -3,12 +3,15 @@ using Torc.Node.Replication.HotKeys;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>Simulated clients are few and slow. In some runs so little makes a key hot that most of theirs are.</summary>
+/// <summary>
+/// Randomizes the hot-key settings. Simulated clients are few and slow, so half of the runs lower the threshold until
+/// most keys count as hot.
+/// </summary>
 internal static class HotKeyDraws
 {
     private const double Share = 0.5;
 
-    /// <summary>Any key that was used a moment ago is hot.</summary>
+    /// <summary>Options under which every recently used key is hot.</summary>
     public static HotKeyOptions Always { get; } = new() { RequestsPerSecondMin = 0, WindowMs = 50, CoolingMs = 2_000 };
 
     public static RunSettings Into(RunSettings settings, SeededRandom random)
@@ -27,7 +30,10 @@ internal static class HotKeyDraws
         return settings with { Node = settings.Node with { HotKeys = options } };
     }
 
-    /// <summary>Fewer keys, and pipelines and pauses that are so many times longer: as many requests, which meet. Keys live less long, so that their histories stay as short.</summary>
+    /// <summary>
+    /// Increases contention at the same request rate, by using fewer keys and multiplying pipeline lengths and pauses
+    /// by <paramref name="longer"/>. Keys are replaced sooner, so that their histories stay short.
+    /// </summary>
     public static RunSettings Crowded(RunSettings settings, int longer) => settings with
     {
         Workload = settings.Workload with

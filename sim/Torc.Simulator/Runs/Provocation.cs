@@ -17,8 +17,9 @@ using Torc.Storage;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// The settings and faults that make a deliberate defect show, often: three replicas that meet quorums, slow disks, skewed clocks, busy clients, and few kinds of
-/// faults, close together. Without the defect a run with them has to pass like any other.
+/// Chooses the settings and faults that are likely to expose each deliberate defect. Most use three replicas at QUORUM,
+/// slow disks, skewed clocks, busy clients, and frequent faults of a few kinds. Without the defect, a run with these
+/// settings must pass like any other.
 /// </summary>
 internal static class Provocation
 {
@@ -35,7 +36,7 @@ internal static class Provocation
         Defect.OutrankedIsApplied => Strict(drawn, FaultKind.Pause, FaultKind.CutOneWay, FaultKind.BreakConnections),
         Defect.WeakReads or Defect.DigestAlwaysMatches => Strict(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
         Defect.HintCountedInStrict => Hints(drawn, FaultKind.Isolate, FaultKind.Kill),
-        // With two copies a write that meets one replica that is down is on its coordinator and a fallback only.
+        // With two replicas, of which one is down, a write is stored only on its coordinator and as a hint.
         Defect.HintDroppedBeforeAck => Hints(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Isolate, FaultKind.Wipe) with { Copies = 2, Sloppy = true },
         Defect.RepairRestamps => Apart(drawn),
         Defect.LateAckCounts => Late(drawn),
@@ -78,7 +79,10 @@ internal static class Provocation
         _ => Strict(drawn, FaultKind.Kill),
     };
 
-    /// <summary>Replicas that were cut off fetch trees. Nothing restarts, because a scrub would hide a leak.</summary>
+    /// <summary>
+    /// Replicas are cut off, and then have to fetch the trees of paged collections. No node restarts, because the scrub
+    /// after a restart would hide leaked tree nodes.
+    /// </summary>
     private static RunSettings Paged(Defect defect, RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.Isolate), paged = PagingWorkload.Into(strict, new SeededRandom(1));
@@ -105,7 +109,9 @@ internal static class Provocation
         _ => Registers(Coordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
     };
 
-    /// <summary>Keys are short-lived and never hot, so that all nodes keep proposing, often on stale rows.</summary>
+    /// <summary>
+    /// Keys are short-lived and never hot, so that all nodes keep proposing one-round updates, often from stale rows.
+    /// </summary>
     private static RunSettings Proposals(RunSettings drawn)
     {
         RunSettings settings = Coordinators(drawn, FaultKind.CutOneWay, FaultKind.SlowLink, FaultKind.BreakConnections);
@@ -120,26 +126,50 @@ internal static class Provocation
 
     private static RunSettings Registers(RunSettings settings) => PolicyRuns.WithPolicies(settings with
     {
-        OrderedWorkload = WorkloadOptions.Ordered with { Families = "xy", Clients = 5, PauseMeanMicros = 20_000, Keys = 1, KeyLifeMicros = SecondMicros, KeyReturnMicros = 3 * SecondMicros },
+        OrderedWorkload = WorkloadOptions.Ordered with
+        {
+            Families = "xy",
+            Clients = 5,
+            PauseMeanMicros = 20_000,
+            Keys = 1,
+            KeyLifeMicros = SecondMicros,
+            KeyReturnMicros = 3 * SecondMicros
+        },
     });
 
-    /// <summary>Coordinators change often, and give up soon.</summary>
+    /// <summary>Frequent kills make coordinators change often, and operations time out quickly.</summary>
     private static RunSettings Crashes(RunSettings drawn)
     {
         RunSettings hasty = Hasty(Coordinators(drawn, FaultKind.Kill));
-        return hasty with { Faults = hasty.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = SecondMicros, KillMicrosMax = SecondMicros / 5 } };
+        return hasty with
+        {
+            Faults = hasty.Faults with
+            {
+                IntervalMeanMicros = SecondMicros / 2,
+                DurationMicrosMax = SecondMicros,
+                KillMicrosMax = SecondMicros / 5
+            }
+        };
     }
 
-    /// <summary>Coordinators are cut off with what they alone have, of so many keys that few are written again, and repair is slow to bring it out.</summary>
+    /// <summary>
+    /// Coordinators are cut off with writes that no other replica has. These writes stay unreplicated, because repair
+    /// is slow and there are too many keys for most to be overwritten.
+    /// </summary>
     private static RunSettings HalfDone(RunSettings settings) => settings with
     {
         Partitions = 1,
         Node = settings.Node with { RepairBytesPerSecondMax = 60 },
-        Faults = new FaultOptions { Kinds = [FaultKind.Isolate, FaultKind.Isolate, FaultKind.Kill], IntervalMeanMicros = SecondMicros, DurationMicrosMax = 2 * SecondMicros },
+        Faults = new FaultOptions
+        {
+            Kinds = [FaultKind.Isolate, FaultKind.Isolate, FaultKind.Kill],
+            IntervalMeanMicros = SecondMicros,
+            DurationMicrosMax = 2 * SecondMicros
+        },
         OrderedWorkload = settings.OrderedWorkload with { Keys = 60, Clients = 9, PipelineMax = 8, KeyLifeMicros = 30 * SecondMicros },
     };
 
-    /// <summary>Writes are so rare that several reads see each.</summary>
+    /// <summary>Writes are rare, so that several reads see each write.</summary>
     private static RunSettings Reading(RunSettings settings, string families, int readWeight) => settings with
     {
         OrderedWorkload = settings.OrderedWorkload with
@@ -156,8 +186,9 @@ internal static class Provocation
     };
 
     /// <summary>
-    /// Two nodes increment the same counters through a third. That node often loses power after it has promised a key
-    /// to one of them, and before it has synced the write. The other node then writes below the forgotten promise.
+    /// Two nodes that cannot reach each other increment the same counters, each forming a quorum with a third node, the
+    /// bridge. The bridge often loses power after it has made a Paxos promise to one node, and before it has synced the
+    /// write. The other node then sends an older write, which the lost promise should have blocked.
     /// </summary>
     private static RunSettings Rivals(RunSettings drawn)
     {
@@ -205,8 +236,8 @@ internal static class Provocation
     }
 
     /// <summary>
-    /// The same, but the third node is wiped. It cannot catch up while one of the others is cut off from it, so no
-    /// reachable replica has that node's increments.
+    /// Like <see cref="Rivals"/>, but the bridge is wiped. It cannot catch up while one of the other nodes is cut off
+    /// from it, so no reachable replica has that node's increments.
     /// </summary>
     private static RunSettings WipedBridge(RunSettings drawn)
     {
@@ -243,7 +274,9 @@ internal static class Provocation
         DiskMicrosMean = 20_000,
     };
 
-    /// <summary>A kill takes one node's unwritten log only: with more nodes, others hold what it lost.</summary>
+    /// <summary>
+    /// Kills a single-node cluster. A kill loses only that node's unwritten log, so other replicas would hide the loss.
+    /// </summary>
     private static RunSettings BeforeWrite(RunSettings drawn)
     {
         RunSettings alone = Alone(Strict(drawn, FaultKind.Kill));
@@ -251,11 +284,19 @@ internal static class Provocation
     }
 
     private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>
-        Strict(drawn, kinds) with { IsUpgraded = false, Workload = drawn.Workload with { Clients = 1 }, Indexes = new IndexWorkload { Clients = 6, PauseMeanMicros = 20_000 } };
+        Strict(drawn, kinds) with
+        {
+            IsUpgraded = false,
+            Workload = drawn.Workload with { Clients = 1 },
+            Indexes = new IndexWorkload { Clients = 6, PauseMeanMicros = 20_000 }
+        };
 
     private static RunSettings Watched(RunSettings settings) => settings with { Indexes = settings.Indexes with { Watchers = 4, PauseMeanMicros = 100_000 } };
 
-    /// <summary>Many clients of few keys, some of them at nodes that are no replicas, whose rounds are long on their way.</summary>
+    /// <summary>
+    /// Many clients use one hot key. Some connect to nodes that are not its replicas, where slow links keep a shared
+    /// read in flight for a long time.
+    /// </summary>
     private static RunSettings HotReads(RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.SlowLink);
@@ -264,7 +305,17 @@ internal static class Provocation
             Nodes = 5,
             IsUpgraded = false,
             Node = strict.Node with { HotKeys = HotKeyDraws.Always },
-            Workload = strict.Workload with { Clients = 12, Families = "p", Keys = 1, PipelineMax = 3, ReadWeight = 20, WriteWeight = 8, FlushingShare = 0, KeyLifeMicros = SecondMicros },
+            Workload = strict.Workload with
+            {
+                Clients = 12,
+                Families = "p",
+                Keys = 1,
+                PipelineMax = 3,
+                ReadWeight = 20,
+                WriteWeight = 8,
+                FlushingShare = 0,
+                KeyLifeMicros = SecondMicros
+            },
             DiskMicrosMin = 500,
             DiskMicrosMean = 2_000,
         };
@@ -272,7 +323,10 @@ internal static class Provocation
 
     private static RunSettings Alone(RunSettings settings) => settings with { Nodes = 1, Copies = 1 };
 
-    /// <summary>A copy that was incomplete for long has been so throughout a request when requests are short.</summary>
+    /// <summary>
+    /// Shortens the operation timeout, because the quorum checker only reports a replica that was out of sync for the
+    /// entire duration of a request.
+    /// </summary>
     private static RunSettings Hasty(RunSettings settings) => settings with { Node = settings.Node with { OperationTimeoutMs = 300 } };
 
     private static RunSettings Hints(RunSettings drawn, params FaultKind[] kinds)
@@ -298,7 +352,7 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Acknowledgements are on their way for long, and meanwhile no more writes get through.</summary>
+    /// <summary>Acknowledgments are delayed, while one-way cuts block newer writes.</summary>
     private static RunSettings Late(RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.SlowLink, FaultKind.CutOneWay);
@@ -310,7 +364,7 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Writes reach one replica only, and reads bring them to the others.</summary>
+    /// <summary>Writes often reach only one replica, so read repair must copy them to the others.</summary>
     private static RunSettings HalfWritten(RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.BreakConnections, FaultKind.BreakConnections, FaultKind.CutBothWays);
@@ -338,7 +392,17 @@ internal static class Provocation
     private static RunSettings Deadlines(RunSettings drawn)
     {
         RunSettings apart = Apart(drawn);
-        return apart with { Workload = apart.Workload with { ExpireWeight = 20, WriteWeight = 10, ReadWeight = 20, DeleteWeight = 0, KeyLifeMicros = 10 * SecondMicros } };
+        return apart with
+        {
+            Workload = apart.Workload with
+            {
+                ExpireWeight = 20,
+                WriteWeight = 10,
+                ReadWeight = 20,
+                DeleteWeight = 0,
+                KeyLifeMicros = 10 * SecondMicros
+            }
+        };
     }
 
     private static RunSettings Unreadable(RunSettings drawn)
@@ -354,14 +418,14 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Clocks go back, and logs lose what was stamped last.</summary>
+    /// <summary>Clocks jump backward, and power losses destroy the writes with the newest timestamps.</summary>
     private static RunSettings Restarts(RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.ClockJump, FaultKind.PowerLossEverywhere);
         return strict with { Partitions = 1, Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 2 * SecondMicros } };
     }
 
-    /// <summary>Nodes come and go all the time.</summary>
+    /// <summary>Nodes constantly join and leave, so partitions keep moving.</summary>
     private static RunSettings Moves(RunSettings drawn, params FaultKind[] kinds)
     {
         RunSettings strict = Strict(drawn, kinds);
@@ -370,14 +434,23 @@ internal static class Provocation
             Nodes = 4,
             Partitions = 16,
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 2 * SecondMicros },
-            Changes = new ChangeOptions { Kinds = [ChangeKind.Join, ChangeKind.Leave, ChangeKind.Replace], IntervalMeanMicros = SecondMicros, NodesMin = 3, NodesMax = 6 },
+            Changes = new ChangeOptions
+            {
+                Kinds = [ChangeKind.Join, ChangeKind.Leave, ChangeKind.Replace],
+                IntervalMeanMicros = SecondMicros,
+                NodesMin = 3,
+                NodesMax = 6
+            },
             Workload = strict.Workload with { KeyLifeMicros = 10 * SecondMicros },
             DiskMicrosMin = 500,
             DiskMicrosMean = 2_000,
         };
     }
 
-    /// <summary>Nodes that were removed come back as the replicas that they were, and clients ask them for what one replica may answer.</summary>
+    /// <summary>
+    /// Removed nodes restart with their old data, and some clients use consistency levels that such a node can meet by
+    /// itself.
+    /// </summary>
     private static RunSettings Returns(RunSettings drawn)
     {
         RunSettings moves = Moves(drawn, FaultKind.Pause, FaultKind.SlowLink);
@@ -389,7 +462,7 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Voters are killed between their votes and the maps that come of them.</summary>
+    /// <summary>Voters are killed after they have voted on a cluster map, and before the map is decided.</summary>
     private static RunSettings Elections(RunSettings drawn)
     {
         RunSettings moves = Moves(drawn, FaultKind.Kill);
@@ -401,7 +474,7 @@ internal static class Provocation
         };
     }
 
-    /// <summary>A replica restarts while rows that a flush covers are still there.</summary>
+    /// <summary>A replica restarts while rows that FLUSHDB has logically deleted are still on its disk.</summary>
     private static RunSettings Flushes(RunSettings drawn)
     {
         RunSettings strict = Strict(drawn, FaultKind.Kill, FaultKind.Isolate);
@@ -431,25 +504,38 @@ internal static class Provocation
         Units = new TransactionWorkload { Clients = 6, PauseMeanMicros = 10_000 },
     };
 
-    /// <summary>Who waits is told apart by clocks that are right.</summary>
+    /// <summary>
+    /// Clients block on lists. Clocks have no skew, because timestamps decide which client blocked first.
+    /// </summary>
     private static RunSettings Waits(RunSettings drawn)
     {
         RunSettings settings = Coordinators(drawn, FaultKind.Kill);
-        return settings with { InitialSkewMsMax = 0, OrderedWorkload = settings.OrderedWorkload with { Clients = 1 }, Units = TransactionWorkload.None, Waits = new WaitWorkload() };
+        return settings with
+        {
+            InitialSkewMsMax = 0,
+            OrderedWorkload = settings.OrderedWorkload with { Clients = 1 },
+            Units = TransactionWorkload.None,
+            Waits = new WaitWorkload()
+        };
     }
 
-    /// <summary>Two data centres count at the same time.</summary>
+    /// <summary>Two data centers increment the same counters concurrently.</summary>
     private static RunSettings Counts(RunSettings drawn) =>
         Strict(drawn, FaultKind.CutBothWays) with { DataCentres = 2, Nodes = 4, Copies = 4, IsUpgraded = false, Counts = new CountWorkload() };
 
-    /// <summary>Clients work with one kind of collection, and what a replica stored becomes what others are told.</summary>
+    /// <summary>
+    /// Clients use one type of collection. Coordinators change often, so a value that any replica stored wrongly
+    /// reaches the clients.
+    /// </summary>
     private static RunSettings OfFamily(RunSettings drawn, string families)
     {
         RunSettings settings = Coordinators(drawn, FaultKind.Kill, FaultKind.Pause, FaultKind.Isolate);
         return settings with { OrderedWorkload = settings.OrderedWorkload with { Families = families } };
     }
 
-    /// <summary>Several nodes coordinate changes of one key at a time, because they differ in who is there.</summary>
+    /// <summary>
+    /// Several nodes coordinate updates of the same key at once, because they disagree about which nodes are up.
+    /// </summary>
     private static RunSettings Coordinators(RunSettings drawn, params FaultKind[] kinds)
     {
         RunSettings strict = Strict(drawn, kinds);
@@ -459,7 +545,14 @@ internal static class Provocation
             Node = strict.Node with { PeerSilenceMs = 1_000 },
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros, DurationMicrosMax = 4 * SecondMicros },
             Workload = strict.Workload with { Clients = 1 },
-            OrderedWorkload = WorkloadOptions.Ordered with { Families = "xy", Clients = 5, PauseMeanMicros = 10_000, Keys = 1, KeyLifeMicros = SecondMicros / 2 },
+            OrderedWorkload = WorkloadOptions.Ordered with
+            {
+                Families = "xy",
+                Clients = 5,
+                PauseMeanMicros = 10_000,
+                Keys = 1,
+                KeyLifeMicros = SecondMicros / 2
+            },
             DiskMicrosMin = 500,
             DiskMicrosMean = 2_000,
         };

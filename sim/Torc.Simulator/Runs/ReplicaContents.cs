@@ -15,8 +15,9 @@ namespace Torc.Simulator.Runs;
 internal delegate void RowLook(ReadOnlySpan<byte> key, in RowView row);
 
 /// <summary>
-/// Reads what a node holds, straight from its stores, to compare replicas after healing. Rows of deleted keys count too. What it holds of partitions of
-/// which it is no replica it should have dropped: <paramref name="former"/> takes those.
+/// Reads a node's rows, including tombstones, directly from its stores, so that replicas can be compared after the
+/// faults are healed. If the node still has rows of a partition that it no longer replicates, the partition is added to
+/// <paramref name="former"/>.
 /// </summary>
 internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<ReplicaTree> trees, List<(int Node, int Partition)> former) : IScanVisitor
 {
@@ -28,7 +29,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
     private Version _floor;
     private readonly ByteWriter _joined = new();
 
-    /// <summary>Looks at each row of keyspace 0 that is above its floor.</summary>
+    /// <summary>Called for each row of database 0 that is newer than the last FLUSHDB.</summary>
     public RowLook? OnRow { get; init; }
 
     public void Visit(in RecordView record)
@@ -37,7 +38,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
         string key = $"{_keyspace}:{Encoding.UTF8.GetString(record.Key)}";
         _wasRead &= decodes;
         if (decodes && row.MaxVersion <= _floor)
-            return; // it is gone for everybody, and will be here
+            return; // The row was flushed, and is only waiting to be removed.
         JoinFloor(ref row);
         if (decodes && _keyspace == 0)
             OnRow?.Invoke(record.Key, row);
@@ -45,7 +46,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
         into.Add(new ReplicaRow(node, _partition, key, decodes ? row.Digest : ulong.MaxValue));
     }
 
-    /// <summary>Everything in one shard; reads what is not in memory from disk at once.</summary>
+    /// <summary>Collects all rows of a shard. Rows that are not in memory are read from disk synchronously.</summary>
     public void Collect(Shard shard, CrashableDisk disk, TorcNode torc)
     {
         ClusterMap map = torc.View.Map!;
@@ -67,7 +68,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
         }
     }
 
-    /// <summary>Of a large row the record has only the head.</summary>
+    /// <summary>Returns the entire encoded row. For a large row, the record itself has only the beginning.</summary>
     private static ReadOnlySpan<byte> WholeOf(scoped in RecordView record)
     {
         if (record.Large is not { } large)
@@ -77,7 +78,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
         return whole;
     }
 
-    /// <summary>A row is what it is beside the flush that covers part of it.</summary>
+    /// <summary>Removes the parts of a row that are older than the last FLUSHDB.</summary>
     private void JoinFloor(ref RowView row)
     {
         if (_floor.IsNone || row.IsAbsent)

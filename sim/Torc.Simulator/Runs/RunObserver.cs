@@ -10,9 +10,12 @@ using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>Turns what nodes report into what the checkers take, and into the event hash.</summary>
+/// <summary>
+/// Passes the nodes' events to the checkers, and adds them to the hash that verifies that a run is deterministic.
+/// </summary>
 /// <remarks>
-/// Machines are not nodes: a machine that joins gets a node's id from the map. Losses are of machines; who counted towards a level is told by ids.
+/// Machine IDs differ from node IDs, because the cluster map assigns a node ID when a machine joins. Data losses are
+/// tracked by machine ID, and quorums by node ID.
 /// </remarks>
 internal sealed class RunObserver(RunSettings settings, EventQueue queue, History history, PlacementLog placements, Func<int, bool> isCorrupted) : INodeObserver
 {
@@ -38,18 +41,20 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
 
     public QuorumChecker Quorums { get; } = new();
 
-    /// <summary>Every map that was decided.</summary>
+    /// <summary>All cluster maps of the run.</summary>
     public PlacementLog Placements => placements;
 
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
-    /// <summary>Of all runs of all nodes.</summary>
+    /// <summary>The counts of coalesced hot-key requests, summed over all nodes and their restarts.</summary>
     public CoalescingCounts Tamed => _nodes.Values.Aggregate(_tamedBefore, static (sum, node) => sum + node.HotKeys.Coalescing);
 
-    /// <summary>The sum over all runs of all nodes.</summary>
+    /// <summary>
+    /// The counts of envelopes (messages that forward transactions), summed over all nodes and their restarts.
+    /// </summary>
     public EnvelopeCounts Envelopes => _nodes.Values.Aggregate(_envelopesBefore, AddEnvelopes);
 
-    /// <summary>The replicas by the newest map.</summary>
+    /// <summary>Returns a partition's replicas in the newest cluster map.</summary>
     public IReadOnlyList<int> ReplicasOf(int partition) => Placements.SetsOf(Placements.Newest!.Epoch, partition).Present;
 
     public void OnNodeStarted(int node, TorcNode torc)
@@ -77,13 +82,13 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         Fences.Decided(map);
         foreach (int machine in _nodes.Keys)
         {
-            // Whatever it lost is no copy of anything any more; with hints that counted, see MarkRecovered.
+            // A former member has no replicas, so its data loss has ended. For sloppy quorums, see MarkRecovered.
             if (!Placements.WasSloppy && !IsMember(machine))
                 history.Losses.Recovered(machine, queue.NowMicros);
         }
     }
 
-    /// <summary>By the newest map.</summary>
+    /// <summary>Returns whether the newest cluster map lists the machine.</summary>
     public bool IsMember(int machine) => Placements.Newest?.Nodes.Any(listed => listed.PeerAddress == SimulatedMachine.AddressOf(machine)) ?? false;
 
     public void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch) => Arrivals.Arrived(node, version, epoch);
@@ -138,7 +143,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         }
     }
 
-    /// <summary>Looks at the sizes that the node bounds.</summary>
+    /// <summary>Checks the node's bounded queues against their limits.</summary>
     public void Sample(int node, NodeHost host)
     {
         foreach (ShardHost shard in host.Shards)
@@ -148,10 +153,13 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         }
     }
 
-    /// <summary>Whether a node met a record, since it started, that it could not read: what it leaves out is its own to know.</summary>
+    /// <summary>
+    /// Returns whether a node has found an unreadable record since it started. The checkers cannot know which rows such
+    /// a node has excluded.
+    /// </summary>
     public bool HasMetDamage(int node) => _damaged.Contains(node);
 
-    /// <summary>Whether every copy that a node has or is to have counts.</summary>
+    /// <summary>Returns whether all of a node's replicas are in sync, including those that are moving to it.</summary>
     public static bool IsWhole(TorcNode torc)
     {
         if (torc.View.Map is not { } map)
@@ -165,8 +173,9 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     }
 
     /// <summary>
-    /// Tells each operation what is known of its partition: since when it may have had other copies, and whether hints may have helped an
-    /// acknowledged write, which is when some write of the partition was met by hints meanwhile. All others are held to what a strict level promises.
+    /// Annotates each operation with the time at which its partition first moved. Also marks an acknowledged write as
+    /// possibly hinted if hints counted for any write to its partition while it ran. All other writes must meet the
+    /// guarantees of strict quorums.
     /// </summary>
     public void MarkOperations()
     {
@@ -184,7 +193,8 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     }
 
     /// <summary>
-    /// A sloppy cluster may have lost a hint with a node, which nobody can give back: there, a loss lasts to the end of the run.
+    /// Ends a node's data loss once it is in sync. With sloppy quorums, a loss lasts for the rest of the run, because
+    /// it may include hints, which no peer can restore.
     /// </summary>
     private void MarkRecovered(int node)
     {
@@ -208,8 +218,11 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
             if ((happened.Hinted & (1UL << index)) != 0)
                 hinted.Add(member);
         }
-        // Whatever counted was asked after the stamp, which lies far back when the coordinator was paused. What was not stamped, a deadline that is taken off, tells its own age.
-        long started = _stampedMicros.GetValueOrDefault(happened.Version.ToNumber(), queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Instant.MicrosPerMs));
+        // Replicas are contacted after the write gets its timestamp, which may be long ago if the coordinator was
+        // paused. For a write without a recorded timestamp, such as the removal of a TTL, use the age in the event.
+        long started = _stampedMicros.GetValueOrDefault(
+            happened.Version.ToNumber(),
+            queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Instant.MicrosPerMs));
         return new WriteDecided(started, queue.NowMicros, node, happened.Partition, happened.Level, counted)
         {
             Sets = sets,

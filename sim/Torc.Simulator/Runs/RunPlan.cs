@@ -11,8 +11,8 @@ using Torc.Simulator.Queues;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// Exactly one run: the same plan gives the same events. Everything follows from the seed; a shrunk plan says what is left
-/// out of it.
+/// The full description of a simulation run: the same plan always produces the same events. A plan is derived from a
+/// seed, and shrinking a failing run removes parts of it.
 /// </summary>
 public sealed record RunPlan
 {
@@ -20,47 +20,52 @@ public sealed record RunPlan
 
     public required ulong Seed { get; init; }
 
-    /// <summary>Length of the safety phase.</summary>
+    /// <summary>The length of the safety phase, during which clients run and faults are injected.</summary>
     public required long DurationMicros { get; init; }
 
     public required RunSettings Settings { get; init; }
 
     public required ImmutableArray<Fault> Faults { get; init; }
 
-    /// <summary>What the operator asks for.</summary>
+    /// <summary>The topology changes that the simulated operator requests.</summary>
     public ImmutableArray<PlannedChange> Changes { get; init; } = [];
 
-    /// <summary>Clients from this number on have keys that are held to one order.</summary>
+    /// <summary>The lowest number of the clients whose keys are checked for linearizability.</summary>
     public const int FirstOrderedClient = 100;
 
-    /// <summary>From this number on they send units of commands.</summary>
+    /// <summary>The lowest number of the clients that send transactions.</summary>
     public const int FirstUnitClient = 200;
 
-    /// <summary>And from this number on they wait for elements of lists.</summary>
+    /// <summary>The lowest number of the clients that block on lists.</summary>
     public const int FirstWaitingClient = 300;
 
-    /// <summary>From this number on they count in several data centres.</summary>
+    /// <summary>The lowest number of the clients that increment counters in several data centers.</summary>
     public const int FirstCountingClient = 500;
 
     public static bool SendsUnits(int client) => client is >= FirstUnitClient and < FirstWaitingClient;
 
-    /// <summary>Clients that take part.</summary>
+    /// <summary>The numbers of the clients in the run.</summary>
     public required ImmutableArray<int> Clients { get; init; }
 
-    /// <summary>Operations left out: of a client, the numbers in [First, End).</summary>
+    /// <summary>
+    /// The operations that shrinking has removed, as ranges [First, End) of a client's operation numbers.
+    /// </summary>
     public ImmutableArray<(int Client, int First, int End)> DroppedOperations { get; init; } = [];
 
     public Defect Defect { get; init; }
 
     public static RunPlan Draw(
-        ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false,
+        ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false,
+            OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false,
+            bool policies = false,
         bool? paging = null)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
             settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
         if (paging == true)
-            settings = settings with { IsUpgraded = false }; // few upgrades reach the level that pages
+            // Few rolling upgrades reach the cluster level that paging needs.
+            settings = settings with { IsUpgraded = false };
         if (paging ?? (defect == Defect.None && new SeededRandom(seed).Fork("paging").Chance(PagingWorkload.Share)))
             settings = PagingWorkload.Into(settings, new SeededRandom(seed).Fork("paging settings"));
         if (ordered is { } commands)
@@ -84,7 +89,9 @@ public sealed record RunPlan
             : QueueWorkload.None,
     };
 
-    /// <summary>A run with settings that were not drawn.</summary>
+    /// <summary>
+    /// Creates a plan with the given settings. The faults and topology changes still come from the seed.
+    /// </summary>
     public static RunPlan Of(ulong seed, RunSettings settings, long durationMicros)
     {
         var random = new SeededRandom(seed);
@@ -103,7 +110,7 @@ public sealed record RunPlan
         };
     }
 
-    /// <summary>Machines that a run may have in all.</summary>
+    /// <summary>Returns the total number of machines that a run may use, including spares.</summary>
     public static int MachinesOf(RunSettings settings) => settings.Nodes + (settings.Changes.IsAny ? settings.Changes.NewMachinesMax : 0);
 
     public bool IsDropped(int client, int operation)

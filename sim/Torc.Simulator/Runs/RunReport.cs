@@ -4,7 +4,7 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>A run in words.</summary>
+/// <summary>Formats simulation results as text.</summary>
 public static class RunReport
 {
     public static string Summary(RunResult result, double elapsedSeconds)
@@ -14,12 +14,22 @@ public static class RunReport
         return string.Create(CultureInfo.InvariantCulture,
             $"seed {result.Plan.Seed} hash {result.EventHash:x16} {(result.Failed ? "FAILED" : "ok")}: "
             + $"{simulated:F0} s simulated in {elapsedSeconds:F1} s ({simulated / Math.Max(elapsedSeconds, 0.001):F0}x), {result.Events} events; "
-            + $"{settings.Nodes} nodes x{settings.Copies}, {settings.Partitions} partitions, {(settings.HasMixedShards ? "mixed" : settings.Shards)} shards, {settings.Storage.Durability}; "
+            + $"{settings.Nodes} nodes x{settings.Copies}, {settings.Partitions} partitions, "
+            + $"{(settings.HasMixedShards ? "mixed" : settings.Shards)} shards, {settings.Storage.Durability}; "
             + $"{Join(result.Operations)}; {result.Flushes} flushes, {result.Plan.Faults.Length} faults, {result.Plan.Changes.Length} changes");
     }
 
     /// <summary>Counts that show what a run exercised.</summary>
-    public static string Details(RunResult result) => $"  faults: {Join(result.Faults)}\n  asked for: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes came to an end\n  {result.Units}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; {result.Watched.Answers} answers to watchers, {result.Watched.Resets} from the start; {result.Waits}; {result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; counted {result.Counted}; {result.Conflicts} reads found siblings\n  hot keys spared {result.Tamed.Reads} reads, {result.Tamed.Writes} writes, {result.Tamed.Increments} increments\n  {Homes(result)}\n  {result.Paging}\n  node events: {Join(result.NodeEvents)}";
+    public static string Details(RunResult result) =>
+        $"  faults: {Join(result.Faults)}\n"
+        + $"  requested changes: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes ended\n"
+        + $"  {result.Units}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; "
+        + $"{result.Watched.Answers} answers to watchers, {result.Watched.Resets} from the start; {result.Waits}; "
+        + $"{result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; "
+        + $"counted {result.Counted}; {result.Conflicts} reads found siblings\n"
+        + $"  coalesced on hot keys: {result.Tamed.Reads} reads, {result.Tamed.Writes} writes, "
+        + $"{result.Tamed.Increments} increments\n"
+        + $"  {Homes(result)}\n  {result.Paging}\n  node events: {Join(result.NodeEvents)}";
 
     public static string Violations(RunResult result)
     {
@@ -31,7 +41,7 @@ public static class RunReport
         return text.ToString();
     }
 
-    /// <summary>What is left of a shrunk plan.</summary>
+    /// <summary>Lists the clients, faults and topology changes that remain in a plan after shrinking.</summary>
     public static string Schedule(RunPlan plan)
     {
         var text = new StringBuilder();

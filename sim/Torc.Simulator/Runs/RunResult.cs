@@ -8,7 +8,7 @@ using Torc.Simulator.Paging;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>What came of a run.</summary>
+/// <summary>The violations and statistics of a simulation run.</summary>
 public sealed record RunResult(
     RunPlan Plan,
     ulong EventHash,
@@ -21,24 +21,24 @@ public sealed record RunResult(
 {
     public bool Failed => Violations.Count > 0;
 
-    /// <summary>What the operator asked for, by kind.</summary>
+    /// <summary>The number of requested topology changes of each kind.</summary>
     public IReadOnlyDictionary<ChangeKind, int> Changes { get; init; } = new Dictionary<ChangeKind, int>();
 
-    /// <summary>Maps that were decided.</summary>
+    /// <summary>The number of cluster maps that were decided.</summary>
     public int Maps { get; init; }
 
     public int ChangesEnded { get; init; }
 
-    /// <summary>Every operation on the key of the first violation that has one.</summary>
+    /// <summary>All operations on the key of the first violation that concerns a key.</summary>
     public IReadOnlyList<string> KeyTrace { get; init; } = [];
 
-    /// <summary>What was found of units of commands.</summary>
+    /// <summary>A summary of the transaction workload.</summary>
     public string Units { get; init; } = "";
 
-    /// <summary>What clients that wait for elements got.</summary>
+    /// <summary>A summary of the workload that blocks on lists.</summary>
     public string Waits { get; init; } = "";
 
-    /// <summary>Increments that were acknowledged to clients that count.</summary>
+    /// <summary>The sum of the acknowledged increments in the counter workload.</summary>
     public long Counted { get; init; }
 
     /// <summary>The calls of the ledger's clients that succeeded.</summary>
@@ -55,24 +55,27 @@ public sealed record RunResult(
 
     public PagingCoverage Paging { get; init; } = new();
 
-    /// <summary>Null in a run without feeds.</summary>
+    /// <summary>The change feed statistics, or null in a run without feeds.</summary>
     public FeedCoverage? Feeds { get; init; }
 
+    /// <summary>The counts of envelopes, the messages that forward transactions to another node.</summary>
     public EnvelopeCounts Envelopes { get; init; }
 
-    /// <summary>Reads that found siblings.</summary>
+    /// <summary>The number of reads that returned siblings (concurrent values).</summary>
     public long Conflicts { get; init; }
 
-    /// <summary>Keys that clients of a cache wrote, and found gone.</summary>
+    /// <summary>The number of evictions that the cache clients observed.</summary>
     public long FoundEvicted { get; init; }
 
-    /// <summary>Answers that watchers got, and those of them that began with all keys.</summary>
+    /// <summary>
+    /// The number of replies that prefix watchers received, and how many of them started over with a full snapshot.
+    /// </summary>
     public (long Answers, long Resets) Watched { get; init; }
 
-    /// <summary>Queries of indexes that were answered, and judged.</summary>
+    /// <summary>The number of index queries whose results were checked.</summary>
     public long Queries { get; init; }
 
-    /// <summary>Requests on hot keys that went within others.</summary>
+    /// <summary>The counts of hot-key requests that were coalesced with other requests.</summary>
     public CoalescingCounts Tamed { get; init; }
 
     /// <summary>FLUSHDBs that were acknowledged.</summary>
@@ -81,9 +84,9 @@ public sealed record RunResult(
     /// <summary>Bytes that nodes sent to nodes of other data centres.</summary>
     public long BytesAcross { get; init; }
 
-    /// <summary>When each operation that was done was asked for, and how long its answer took.</summary>
+    /// <summary>The start time and the latency of each successful operation.</summary>
     public IReadOnlyList<(long AtMicros, long Micros)> Answers { get; init; } = [];
 
-    /// <summary>Operations per client, for the shrinker.</summary>
+    /// <summary>The number of operations of each client, which is needed to shrink a failing run.</summary>
     public IReadOnlyDictionary<int, int> OperationsPerClient { get; init; } = new Dictionary<int, int>();
 }

@@ -25,28 +25,35 @@ using Torc.Storage;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>Everything about a run that its seed decides before it starts. Drawn at random so that no default is relied on.</summary>
+/// <summary>
+/// The configuration of a simulation run. It is normally randomized from the seed, so that correctness does not depend
+/// on any default value.
+/// </summary>
 public sealed record RunSettings
 {
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Of each key: one number, spread over the data centres, or a number for each.</summary>
+    /// <summary>
+    /// The replication factor: either a total that is spread over the data centers, or a number for each data center.
+    /// </summary>
     public ReplicationFactor Copies { get; init; } = 3;
 
-    /// <summary>Copies of each key, in all.</summary>
+    /// <summary>The total number of replicas of each key.</summary>
     public int ReplicationFactor => Copies.Total;
 
-    /// <summary>Node i is in number i mod this.</summary>
+    /// <summary>The number of data centers. Nodes are assigned to them in round-robin order.</summary>
     public int DataCentres { get; init; } = 1;
 
-    /// <summary>Of every node when it starts.</summary>
+    /// <summary>The initial weight of every node, which determines its share of the partitions.</summary>
     public int Weight { get; init; } = 1;
 
     public int Partitions { get; init; } = 8;
 
     public int Shards { get; init; } = 2;
 
-    /// <summary>Only the first machine has <see cref="Shards"/> shards, and the next ones have other numbers.</summary>
+    /// <summary>
+    /// Whether machines have different numbers of shards, starting with <see cref="Shards"/> on the first.
+    /// </summary>
     public bool HasMixedShards { get; init; }
 
     /// <summary>A node gets a random number of shards at each restart.</summary>
@@ -60,10 +67,14 @@ public sealed record RunSettings
 
     public ConsistencyLevel WriteLevel { get; init; } = ConsistencyLevel.Quorum;
 
-    /// <summary>Whether hints count towards the level of plain writes.</summary>
+    /// <summary>
+    /// Whether sloppy quorums are enabled, so that hints count toward the consistency level of plain writes.
+    /// </summary>
     public bool Sloppy { get; init; }
 
-    /// <summary>Keyspace 0 is linearizable, and another keeps siblings; see <see cref="PolicyRuns"/>.</summary>
+    /// <summary>
+    /// Whether database 0 is linearizable and another database keeps siblings (see <see cref="PolicyRuns"/>).
+    /// </summary>
     public bool HasPolicies { get; init; }
 
     /// <summary>Database 0 has the active-active policy.</summary>
@@ -73,25 +84,30 @@ public sealed record RunSettings
 
     public NodeOptions Node { get; init; } = new() { TracesPromises = true };
 
-    /// <summary>Segments are small by default, because every restart scans the last ones to their full length.</summary>
+    /// <summary>
+    /// The storage options. Log segments are small by default, because every restart scans the newest segments in full.
+    /// </summary>
     public StorageOptions Storage { get; init; } = new() { SegmentBytes = 1 << 20 };
 
     public NetworkOptions Network { get; init; } = new();
 
     public WorkloadOptions Workload { get; init; } = new();
 
-    /// <summary>What clients do on keys that are held to one order.</summary>
+    /// <summary>The workload on the keys that are checked for linearizability.</summary>
     public WorkloadOptions OrderedWorkload { get; init; } = WorkloadOptions.Ordered;
 
-    /// <summary>What those clients send.</summary>
+    /// <summary>The commands that <see cref="OrderedWorkload"/> uses.</summary>
     public OrderedCommands Ordered { get; init; } = OrderedCommands.Changes;
 
-    /// <summary>One order of all operations is not promised where data centres have levels of their own, nor before all members know how to keep it.</summary>
+    /// <summary>
+    /// The number of clients of <see cref="OrderedWorkload"/>. It is 0 where Torc does not guarantee linearizability:
+    /// with local consistency levels in several data centers, and during a rolling upgrade.
+    /// </summary>
     public int OrderedClients => Ordered == OrderedCommands.None || !HasOneOrder ? 0 : OrderedWorkload.Clients;
 
     private bool HasOneOrder => !IsUpgraded && (HasPolicies || DataCentres == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
 
-    /// <summary>What clients do that send units of commands.</summary>
+    /// <summary>The workload that sends transactions.</summary>
     public TransactionWorkload Units { get; init; } = TransactionWorkload.None;
 
     public int UnitClients => HasOneOrder ? Units.Clients : 0;
@@ -105,59 +121,68 @@ public sealed record RunSettings
 
     public QueueWorkload Queues { get; init; } = QueueWorkload.None;
 
-    /// <summary>A ledger, like ordered pipelines and job queues, needs transactions that are atomic across partitions.</summary>
+    /// <summary>
+    /// Whether the ledger, pipeline and job queue workloads can run. They need transactions that are atomic across
+    /// partitions.
+    /// </summary>
     public bool HasLedger => HasOneOrder && LevelMax >= ClusterLevel.AtomicCommits;
 
-    /// <summary>What clients do that wait for elements of lists, and who push them.</summary>
+    /// <summary>The workload that pushes to lists and blocks on them.</summary>
     public WaitWorkload Waits { get; init; } = WaitWorkload.None;
 
     public int WaitingClients => HasOneOrder ? Waits.Clients : 0;
 
-    /// <summary>What clients do that count in several data centres at once, at the level of each.</summary>
+    /// <summary>The workload that increments counters in several data centers at LOCAL_QUORUM.</summary>
     public CountWorkload Counts { get; init; } = CountWorkload.None;
 
     public int CountingClients => DataCentres > 1 && !IsUpgraded ? Counts.Clients : 0;
 
-    /// <summary>What clients do whose keys are evicted; see <see cref="CacheWorkload.Into"/>.</summary>
+    /// <summary>The workload whose keys are evicted (see <see cref="CacheWorkload.Into"/>).</summary>
     public CacheWorkload Cache { get; init; } = CacheWorkload.None;
 
-    /// <summary>What clients do that query indexes; see <see cref="IndexWorkload.Into"/>.</summary>
+    /// <summary>The workload that queries indexes (see <see cref="IndexWorkload.Into"/>).</summary>
     public IndexWorkload Indexes { get; init; } = IndexWorkload.None;
 
-    /// <summary>See <see cref="PagingWorkload.Into"/>.</summary>
+    /// <summary>The workload on paged collections (see <see cref="PagingWorkload.Into"/>).</summary>
     public PagingWorkload Paging { get; init; } = PagingWorkload.None;
 
     public int CollectionClients => !IsUpgraded && LevelMax >= ClusterLevel.AtomicCommits ? Paging.Clients : 0;
 
-    /// <summary>Null except in <see cref="FeedRuns"/>.</summary>
+    /// <summary>The change feed workload. It is null except in <see cref="FeedRuns"/>.</summary>
     public FeedWorkload? Feeds { get; init; }
 
     public FaultOptions Faults { get; init; } = new();
 
-    /// <summary>Changes of the cluster's members and settings that an operator asks for meanwhile.</summary>
+    /// <summary>The topology and configuration changes that a simulated operator requests during the run.</summary>
     public ChangeOptions Changes { get; init; } = ChangeOptions.None;
 
     /// <summary>A data center is declared lost, so nodes may refuse each other's links.</summary>
     public bool HasFailover { get; init; }
 
-    /// <summary>Shortest time of a write with sync, in microseconds; a read takes a third.</summary>
+    /// <summary>The minimum latency of a synced disk write. A read takes a third as long.</summary>
     public long DiskMicrosMin { get; init; } = 100;
 
-    /// <summary>Mean of the exponential part on top, in microseconds.</summary>
+    /// <summary>The mean of an exponentially distributed latency that is added to the minimum.</summary>
     public long DiskMicrosMean { get; init; } = 400;
 
-    /// <summary>By node: how much longer each operation of its disks takes, in microseconds. Nodes beyond its end have none.</summary>
+    /// <summary>Extra latency for every disk operation, indexed by node. Nodes without an entry have none.</summary>
     public ImmutableArray<long> ExtraDiskMicros { get; init; } = [];
 
-    /// <summary>Wall clocks start at most this wrong, either way, in milliseconds.</summary>
+    /// <summary>The maximum initial error of a wall clock, in either direction.</summary>
     public long InitialSkewMsMax { get; init; } = 50;
 
-    /// <summary>By node: how much further its wall clock is off until the end of the run, in milliseconds. Most others are right, so that it can know, and expiry is to be as if it were, too.</summary>
+    /// <summary>
+    /// An extra wall clock offset that lasts until the faults are healed, indexed by node. Most other clocks are
+    /// correct, so the node can detect its error, and keys must still expire at the correct time.
+    /// </summary>
     public ImmutableArray<long> WrongClocksMs { get; init; } = [];
 
     public long DriftPartsPerMillionMax { get; init; } = 100;
 
-    /// <summary>The first nodes begin at the oldest level that this version knows, and know all levels from their second start on: an upgrade, node by node.</summary>
+    /// <summary>
+    /// Whether the run includes a rolling upgrade. The initial nodes support only the oldest cluster level (feature
+    /// version) until their first restart.
+    /// </summary>
     public bool IsUpgraded { get; init; }
 
     /// <summary>The newest cluster level that the nodes support.</summary>
@@ -166,13 +191,13 @@ public sealed record RunSettings
     /// <summary>The nodes start without a partition count, so they choose the default or adopt the cluster's.</summary>
     public bool OmitsPartitions { get; init; }
 
-    /// <summary>Whether links open with proofs of a cluster secret.</summary>
+    /// <summary>Whether peers authenticate their links with a shared cluster secret.</summary>
     public bool HasClusterSecret { get; init; }
 
-    /// <summary>Whether a power loss can take back what was acknowledged.</summary>
+    /// <summary>Whether a power loss can destroy acknowledged writes.</summary>
     public bool PowerLossLosesData => Storage.Durability != Durability.Always;
 
-    /// <summary>What the first nodes are told.</summary>
+    /// <summary>The settings with which the initial nodes form the cluster.</summary>
     internal FormationSettings Formation => new(
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
         OmitsPartitions ? null : Partitions,
@@ -194,11 +219,11 @@ public sealed record RunSettings
     private const double CopiesByDataCentreShare = 0.5;
     private const int CopiesInDataCentreMax = 3;
 
-    /// <summary>The same settings for the same seed.</summary>
-    /// <param name="root">Of the run.</param>
-    /// <param name="changes">Changes of the cluster in every run, not only with some seeds.</param>
-    /// <param name="units">The same of units of commands, and of clients that wait.</param>
-    /// <param name="mayHaveHotKeys">False: in no run.</param>
+    /// <summary>Generates random settings. The same seed always gives the same settings.</summary>
+    /// <param name="root">The run's root random number generator.</param>
+    /// <param name="changes">If true, the run always includes topology changes. Otherwise the seed decides.</param>
+    /// <param name="units">If true, the run always includes the transaction, blocking and counter workloads.</param>
+    /// <param name="mayHaveHotKeys">If false, the hot-key thresholds are never lowered.</param>
     public static RunSettings Draw(SeededRandom root, bool changes = false, bool units = false, bool mayHaveHotKeys = true)
     {
         SeededRandom random = root.Fork("settings");
@@ -218,7 +243,7 @@ public sealed record RunSettings
         nodes += spare.Chance(0.35) ? 1 + spare.Below(2) : 0;
         bool isUpgraded = root.Fork("upgrade").Chance(0.3);
         SeededRandom apart = root.Fork("copies");
-        // The oldest level knows one number only.
+        // The oldest cluster level does not support a replication factor per data center.
         bool areApart = dataCentres > 1 && !isUpgraded && apart.Chance(CopiesByDataCentreShare);
         StorageOptions storage = DrawStorage(random.Fork("storage"));
         var settings = new RunSettings
@@ -226,7 +251,10 @@ public sealed record RunSettings
             Nodes = nodes,
             Sloppy = spare.Chance(0.6),
             DataCentres = dataCentres,
-            Copies = areApart ? DrawCopies(apart, [.. Enumerable.Range(0, nodes).CountBy(node => node % dataCentres).Select(centre => (SimulatedMachine.DataCentreOf(centre.Key, dataCentres), centre.Value))]) : copies,
+            Copies = areApart
+                ? DrawCopies(apart, [.. Enumerable.Range(0, nodes).CountBy(node => node % dataCentres)
+                .Select(centre => (SimulatedMachine.DataCentreOf(centre.Key, dataCentres), centre.Value))])
+                : copies,
             ReadLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
             WriteLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
             Partitions = 1 << random.Below(6),
@@ -252,7 +280,10 @@ public sealed record RunSettings
         return mayHaveHotKeys ? HotKeyDraws.Into(settings, root.Fork("hot keys")) : settings;
     }
 
-    /// <summary>Otherwise some peer would always count as stalled, even in a healed network.</summary>
+    /// <summary>
+    /// Raises the stall threshold above the network's jitter. Otherwise some peer would always count as stalled, even
+    /// without faults.
+    /// </summary>
     private static RunSettings WithStallsAboveJitter(RunSettings settings)
     {
         const int meanDelaysMin = 12;
@@ -261,7 +292,10 @@ public sealed record RunSettings
         return settings with { Node = settings.Node with { PeerStallMs = stallMs } };
     }
 
-    /// <summary>A number for each data centre, of which it has so many nodes; some keep none.</summary>
+    /// <summary>
+    /// Picks a number of replicas for each data center, up to its number of nodes. Some data centers may get none, but
+    /// never all.
+    /// </summary>
     internal static ReplicationFactor DrawCopies(SeededRandom random, IReadOnlyList<(string Name, int Nodes)> dataCentres)
     {
         int sure = random.Below(dataCentres.Count);
@@ -276,9 +310,14 @@ public sealed record RunSettings
         return Core.Maps.ReplicationFactor.Of(drawn, out string problem) ?? throw new InvariantException(problem);
     }
 
-    /// <summary>Values are short here, so parts have to be. Their ids then take as much room as they do, which small records do not have.</summary>
+    /// <summary>
+    /// Usually makes chunks tiny, so that the simulator's short values are chunked too. Runs with small segments are
+    /// left alone, because a list of chunk IDs is then about as large as the value, and might not fit in a record.
+    /// </summary>
     private static NodeOptions WithParts(NodeOptions node, StorageOptions storage, SeededRandom random) =>
-        storage.SegmentBytes < 1 << 15 || random.Chance(0.2) ? node : node with { ChunkedRowBytesMin = (int)random.Between(16, 300), ChunkBytes = (int)random.Between(32, 200) };
+        storage.SegmentBytes < 1 << 15 || random.Chance(0.2)
+            ? node
+            : node with { ChunkedRowBytesMin = (int)random.Between(16, 300), ChunkBytes = (int)random.Between(32, 200) };
 
     private static NodeOptions DrawNode(SeededRandom random) => new()
     {

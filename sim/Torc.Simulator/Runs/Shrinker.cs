@@ -3,9 +3,10 @@ using System.Collections.Immutable;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// Makes a failing plan smaller while it still breaks the same invariant: a shorter run, fewer faults, fewer clients, fewer
-/// operations; by halves first, then ever smaller pieces (delta debugging: Zeller and Hildebrandt, 2002). Leaving something
-/// out shifts what comes after it, so a piece may matter only by chance; the result is small, not minimal.
+/// Shrinks a failing run plan while it still breaks the same invariant. It shortens the run and removes faults, clients
+/// and operations, first in halves and then in smaller pieces (delta debugging: Zeller and Hildebrandt, 2002). Any
+/// removal shifts the timing of later events, so a piece may be needed only by coincidence. The result is therefore
+/// small, but not minimal.
 /// </summary>
 public sealed class Shrinker
 {
@@ -16,7 +17,7 @@ public sealed class Shrinker
 
     /// <param name="failed">A run that failed.</param>
     /// <param name="run">Runs a plan.</param>
-    /// <param name="mayGoOn">False once it has taken long enough.</param>
+    /// <param name="mayGoOn">Returns false once the time budget is used up.</param>
     private Shrinker(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> mayGoOn)
     {
         _smallest = failed;
@@ -24,7 +25,7 @@ public sealed class Shrinker
         _mayGoOn = mayGoOn;
     }
 
-    /// <summary>The smallest failing run found.</summary>
+    /// <summary>Returns the smallest failing run that can be found within the time budget.</summary>
     public static RunResult Shrink(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> mayGoOn)
     {
         var shrinker = new Shrinker(failed, run, mayGoOn);
@@ -101,7 +102,7 @@ public sealed class Shrinker
         }
     }
 
-    /// <summary>Keeps the plan when it breaks an invariant that the original broke.</summary>
+    /// <summary>Runs a smaller plan, and adopts it if it breaks the same invariant as the original.</summary>
     private bool Try(RunPlan plan)
     {
         if (!_mayGoOn())

@@ -31,8 +31,10 @@ using Torc.Storage.Memory;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// One run of a plan. Safety phase: clients work while faults come and an operator changes the cluster. Then everything is healed, changes under way must
-/// end, the cluster must become whole, a reader reads every key at level ALL, and the replicas must agree. At the end the checkers judge the history.
+/// Executes a <see cref="RunPlan"/>. In the safety phase, clients run while faults are injected and a simulated
+/// operator changes the topology. Then all faults are healed, and the cluster must converge: topology changes must
+/// finish, every key must be readable at level ALL, and all replicas must be in sync and agree. Finally, the checkers
+/// verify the recorded history.
 /// </summary>
 public sealed class SimulationRun
 {
@@ -42,7 +44,10 @@ public sealed class SimulationRun
     private const int ViolationsPerCheckerMax = 4;
     private const int ConvergenceInvariant = 10, WatchInvariant = 19;
 
-    /// <summary>A lease, a pause for readers and a postponed sweep each last up to 30 operation timeouts.</summary>
+    /// <summary>
+    /// The time allowed for garbage collecting paged collections, in operation timeouts. A lease on an old tree, a wait
+    /// for its readers and a postponed sweep can each take up to 30.
+    /// </summary>
     private const int CleanupTimeoutsMax = 100;
     private const int GroupsAtOnce = 50;
     private static readonly CommandTable Commands = CommandFamilies.CreateTable();
@@ -52,7 +57,9 @@ public sealed class SimulationRun
     private readonly SimulatedNetwork _network;
     private readonly History _history;
 
-    /// <summary>Of the keys that are held to one order; the other checkers do not look at it.</summary>
+    /// <summary>
+    /// The history of the keys that are checked for linearizability. Only <see cref="OrderChecker"/> uses it.
+    /// </summary>
     private readonly History _ordered;
     private readonly RunObserver _observer;
     private readonly FaultInjector _injector;
@@ -140,7 +147,10 @@ public sealed class SimulationRun
     private static WorkloadOptions OrderedWorkloadOf(RunSettings settings) =>
         settings.Ordered == OrderedCommands.All ? settings.OrderedWorkload : settings.OrderedWorkload with { WriteWeight = 0, DeleteWeight = 0 };
 
-    /// <summary>Fallbacks that keep nothing refuse hints; the defect makes that an acknowledgement on its way.</summary>
+    /// <summary>
+    /// Returns the plan's settings. For <see cref="Defect.HintDroppedBeforeAck"/>, fallback nodes get no space for
+    /// hints, and the defect turns their refusals into acknowledgments.
+    /// </summary>
     private static RunSettings SettingsOf(RunPlan plan) => plan.Defect == Defect.HintDroppedBeforeAck
         ? plan.Settings with { Node = plan.Settings.Node with { HintBytesPerTargetMax = 0 } }
         : plan.Settings;
@@ -155,7 +165,7 @@ public sealed class SimulationRun
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
-            // Whatever the shipped code throws is a finding: its place names it.
+            // Any exception is a bug, which its stack trace identifies.
             run._violations.Add(new Violation(0, $"at {run._queue.NowMicros} us: {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}"));
         }
         run.StopMachines();
@@ -202,7 +212,9 @@ public sealed class SimulationRun
         Array.ForEach(_collections, static client => client.Stop());
         _injector.HealAll();
         _operator.Heal();
-        if (Converge("changes of the cluster did not end", () => _operator.IsDone) && Converge("the cluster did not become whole", IsWhole) && Converge("not every hint was delivered", HasNoHints))
+        if (Converge("topology changes did not finish", () => _operator.IsDone)
+            && Converge("the cluster did not get back in sync", IsWhole)
+            && Converge("not every hint was delivered", HasNoHints))
             ReadEverything();
         if (_plan.Settings.Paging.AwaitsCleanup && _violations.Count == 0)
             AwaitCleanup();
@@ -211,7 +223,9 @@ public sealed class SimulationRun
         CheckAll();
     }
 
-    /// <summary>Runs events until the condition holds; a violation when that takes longer than allowed.</summary>
+    /// <summary>
+    /// Runs the simulation until the condition holds. On a timeout, records a violation and returns false.
+    /// </summary>
     private bool Converge(string what, Func<bool> condition, long microsMax = ConvergenceMicrosMax)
     {
         long deadline = _queue.NowMicros + microsMax;
@@ -240,7 +254,10 @@ public sealed class SimulationRun
             _nodes.Sample(_queue.NowMicros);
     }
 
-    /// <summary>Skips the sampling of <see cref="Step"/>, because this may take several idle minutes.</summary>
+    /// <summary>
+    /// Waits until paged collections are garbage collected, and then checks for orphaned tree nodes. It skips the
+    /// sampling of <see cref="Step"/>, because the wait may take several simulated minutes.
+    /// </summary>
     private void AwaitCleanup()
     {
         long timeoutMicros = _plan.Settings.Node.OperationTimeoutMs * Instant.MicrosPerMs;
@@ -264,7 +281,10 @@ public sealed class SimulationRun
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 
-    /// <summary>Only then do nodes choose the same coordinator, which <see cref="ServingTrial"/> requires.</summary>
+    /// <summary>
+    /// Returns whether all members see each other as responsive and in sync. Only then do they choose the same
+    /// coordinator for a key, which <see cref="ServingTrial"/> requires.
+    /// </summary>
     private bool IsHealthy() => _queue.NowMicros >= _plan.DurationMicros + DelayedMessageMicrosMax
         && _machines.Members.All(static machine => machine.Host?.Node.View is { Map: { } map } view
             && view.Peers.All(peer => peer.Responsiveness == Responsiveness.Responsive
@@ -282,7 +302,7 @@ public sealed class SimulationRun
     private void ReadEverything()
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
-        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients wait for ever", IsQuiet))
+        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients did not finish", IsQuiet))
             return;
         if (_feeds is not null && !CheckFeeds(_feeds))
             return;
@@ -292,7 +312,8 @@ public sealed class SimulationRun
         _jobs.Read();
         _counts.Read();
         _siblings.Read();
-        if (Converge("lists, numbers or carts could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead && _siblings.IsRead)
+        if (Converge("lists, counters or carts could not be read, or blocked clients were not served",
+                () => _lists.IsDone && _counts.IsRead && _siblings.IsRead)
             && Converge("the job queue could not be read", () => _jobs.IsRead)
             && Converge("locks or claims of transactions remain", HasNoLocks)
             && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
@@ -312,20 +333,30 @@ public sealed class SimulationRun
         return _violations.Count == 0;
     }
 
-    /// <summary>Once all is built, entries have to agree with their rows at once.</summary>
+    /// <summary>
+    /// Checks that the indexes match their rows as soon as they are built, and that watchers converge to the store's
+    /// values.
+    /// </summary>
     private void CheckIndexes()
     {
         if (Converge("indexes were not built", () => _indexes.IsQuiet && IsWhole() && _machines.Members.All(IndexChecker.IsAtRest)))
             _violations.AddRange(_machines.Members.SelectMany(IndexChecker.Check).Take(ViolationsPerCheckerMax));
         if (_observer.Placements.Newest!.Level < ClusterLevel.Rosters)
-            return; // it was never upgraded, and refuses watchers
+            return; // The cluster never reached the level that supports watchers.
         _indexes.Watchers.ForEach(static watcher => watcher.Compare());
-        // One of all keys may have thousands to read, each by itself from a slow disk.
-        if (!Converge("watchers did not come to the store's values", () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null), 4 * ConvergenceMicrosMax))
-            _violations.AddRange(_indexes.Watchers.Select(static watcher => watcher.Difference).OfType<string>().Select(static how => new Violation(WatchInvariant, $"a watcher differs from the store: {how}")));
+        // Allow extra time, because a watcher of all keys may have to read thousands of them one by one from a slow
+        // disk.
+        if (!Converge("watchers did not converge to the store's values",
+            () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null), 4 * ConvergenceMicrosMax))
+            _violations.AddRange(_indexes.Watchers.Select(static watcher => watcher.Difference)
+                .OfType<string>()
+                .Select(static how => new Violation(WatchInvariant, $"a watcher differs from the store: {how}")));
     }
 
-    /// <summary>One after the other, as a unit may take a tenth of a second where the network or the disks are slow.</summary>
+    /// <summary>
+    /// Reads the key groups of the transaction workload. Each batch of groups has its own timeout, because a
+    /// transaction may take 100 ms with a slow network or slow disks.
+    /// </summary>
     private bool ReadUnits() => _units.Groups.Chunk(GroupsAtOnce).All(groups =>
     {
         _units.Read(groups);
@@ -358,7 +389,8 @@ public sealed class SimulationRun
         }
         return AgreementChecker.Check(rows, _observer.ReplicasOf)
             .Concat(TreeChecker.Check(trees))
-            .Concat(former.Select(copy => new Violation(ConvergenceInvariant, $"node {copy.Node} keeps rows of partition {copy.Partition}, of which it is no replica")));
+            .Concat(former.Select(copy => new Violation(ConvergenceInvariant,
+                $"node {copy.Node} keeps rows of partition {copy.Partition}, which it no longer replicates")));
     }
 
     private void CheckAll()
@@ -396,7 +428,10 @@ public sealed class SimulationRun
             _violations.AddRange(ofOneChecker.Take(ViolationsPerCheckerMax));
     }
 
-    /// <summary>From the first loss in a key's life on that may have taken what a quorum of its copies held, answers about it say nothing.</summary>
+    /// <summary>
+    /// Returns the time up to which a key's replies can be checked: just before the first fault, since the key's first
+    /// use, that may have destroyed data on a quorum of its replicas.
+    /// </summary>
     private long HoldsUntil(IReadOnlyList<Operation> operations) => HoldsUntil(operations[0].Key, operations[0].InvokedMicros);
 
     private long HoldsUntil(string key, long sinceMicros)
@@ -415,14 +450,20 @@ public sealed class SimulationRun
     private string DescribeMachines()
     {
         ClusterMap? map = _observer.Placements.Newest;
-        string cluster = map is null ? "no map" : $"epoch {map.Epoch}{(map.IsChanging ? " changing" : "")}, voters {string.Join(' ', map.Voters)}{DescribeMoves(map)}";
+        string cluster = map is null
+            ? "no map"
+            : $"epoch {map.Epoch}{(map.IsChanging ? " changing" : "")}, voters {string.Join(' ', map.Voters)}{DescribeMoves(map)}";
         return $"{cluster}; " + string.Join("; ", _machines.InService.Select(machine => machine.Host is not { } host
             ? $"machine {machine.Id} is down"
-            : $"machine {machine.Id} {host.Node.View.Membership} node {host.Node.Identity.Self.Id} epoch {host.Node.View.Map?.Epoch} whole {RunObserver.IsWhole(host.Node)} "
+            : $"machine {machine.Id} {host.Node.View.Membership} node {host.Node.Identity.Self.Id} "
+                + $"epoch {host.Node.View.Map?.Epoch} in-sync {RunObserver.IsWhole(host.Node)} "
                 + $"up [{string.Join(' ', host.Node.View.Peers.Where(peer => host.Node.View.IsUp(peer.Node.Id)).Select(peer => peer.Node.Id))}]"));
     }
 
-    /// <summary>What each partition that moves, or is not whole, has and is to have; a copy that does not count is marked.</summary>
+    /// <summary>
+    /// Lists the current and target replicas of each partition that is moving or not in sync. A question mark follows
+    /// each replica that is not in sync.
+    /// </summary>
     private string DescribeMoves(ClusterMap map)
     {
         var text = new StringBuilder();
@@ -438,7 +479,9 @@ public sealed class SimulationRun
         return text.ToString();
     }
 
-    private bool IsWholeOn(ClusterMap map, int node, int partition) => map.NodeOf((ushort)node) is { } listed && _machines.Of(listed).Host is { } host && host.Node.IsCompleteHere(partition);
+    private bool IsWholeOn(ClusterMap map, int node, int partition) =>
+        map.NodeOf((ushort)node) is { } listed && _machines.Of(listed).Host is { } host
+        && host.Node.IsCompleteHere(partition);
 
     private void ReportNonsense(string what)
     {
@@ -485,7 +528,7 @@ public sealed class SimulationRun
         Maps = _observer.Placements.MapCount,
         ChangesEnded = _observer.Placements.ChangesEnded,
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
-        Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.TooHard} had too many to judge",
+        Units = $"{_unitChecker.Groups} key groups with transactions, of which {_unitChecker.TooHard} were too hard to check",
         LedgerCalls = _ledger.Succeeded,
         SiteCalls = _siteClients.Succeeded,
         PipelineReads = _pipelines.Reads,

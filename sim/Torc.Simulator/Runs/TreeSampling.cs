@@ -5,11 +5,12 @@ using Torc.Simulator.Cluster;
 namespace Torc.Simulator.Runs;
 
 /// <summary>
-/// Compares, every few seconds while clients and faults are at work, one node's Merkle trees with its rows: <see cref="TreeChecker"/>'s invariant holds
-/// at every moment, and a tree that was wrong is built anew sooner or later, so that looking at the end would be too late.
+/// Compares one node's Merkle trees with its rows every few seconds during a run. The invariant of
+/// <see cref="TreeChecker"/> must hold at all times, and a check at the end alone would miss errors, because trees are
+/// eventually rebuilt.
 /// </summary>
-/// <param name="machines">Of the run; those in service take turns.</param>
-/// <param name="isExcused">Nodes that met records which they cannot read.</param>
+/// <param name="machines">The run's machines. Those in service are checked in round-robin order.</param>
+/// <param name="isExcused">Returns whether a node is exempt because it may have unreadable records.</param>
 internal sealed class TreeSampling(Machines machines, Func<int, bool> isExcused)
 {
     private const long IntervalMicros = 4_000_000;

@@ -31,7 +31,7 @@ internal static class SiteOutages
         return faults;
     }
 
-    /// <summary>Whether a node's own site was away or recovering at some point in this time.</summary>
+    /// <summary>Returns whether a node's own site was down or recovering at any time in the interval.</summary>
     public static bool Affect(IEnumerable<Fault> faults, int node, long fromMicros, long toMicros) => faults.Any(
         fault => fault.Node % Sites == node % Sites && toMicros >= fault.AtMicros
             && fromMicros <= fault.AtMicros + fault.DurationMicros + RecoveryMicros);

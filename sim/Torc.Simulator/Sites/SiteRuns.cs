@@ -11,20 +11,27 @@ using Torc.Storage;
 
 namespace Torc.Simulator.Sites;
 
-/// <summary>Runs at <c>QUORUM</c> whose data centers are 30 to 150 ms apart.</summary>
+/// <summary>
+/// Generates the settings of runs at <c>QUORUM</c> across data centers (sites) with round trips of 30 to 150 ms.
+/// </summary>
 public static class SiteRuns
 {
     private const long RoundTripMicrosMin = 30_000, RoundTripMicrosMax = 150_000;
     private const int SpareNodesMax = 3, OperationTimeoutMsMin = 1_500, LargeRowBytesMin = 200;
 
-    /// <summary>Reads the replicas of each site, as in "2,2,1". Returns null if the text is no such list.</summary>
+    /// <summary>
+    /// Parses the number of replicas in each site, as in "2,2,1". Returns null if the text is invalid.
+    /// </summary>
     public static int[]? ParseLayout(string text)
     {
         int[] replicas = [.. text.Split(',').Select(static word => int.TryParse(word, out int count) ? count : 0)];
         return replicas.Length is 2 or 3 && replicas.All(static count => count is >= 1 and <= 3) ? replicas : null;
     }
 
-    /// <summary>Default timeouts and no random faults, so that <see cref="SiteClients"/> accept no error.</summary>
+    /// <summary>
+    /// Returns settings with default timeouts and no random faults, so that <see cref="SiteClients"/> can treat every
+    /// error as a violation.
+    /// </summary>
     public static RunSettings Healthy(ulong seed)
     {
         SeededRandom random = new SeededRandom(seed).Fork("healthy sites");
