@@ -3,14 +3,20 @@ using Microsoft.Extensions.Configuration;
 
 namespace Torc.Extensions;
 
-/// <summary>What a key is in configuration: a string its text, JSON its members as in appsettings.json, a hash its fields, a list or a set an array.</summary>
+/// <summary>
+/// Converts a key's value to configuration entries. A string becomes one value, JSON is flattened as in
+/// appsettings.json, a hash becomes one entry per field, and a list or set becomes an array.
+/// </summary>
 internal static class ConfigurationPaths
 {
     private static readonly JsonDocumentOptions AsPeopleWrite = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
     public static string Join(string path, string name) => path.Length == 0 ? name : name.Length == 0 ? path : ConfigurationPath.Combine(path, name);
 
-    /// <summary>None for a key that is gone, too long, or of another type.</summary>
+    /// <summary>
+    /// Returns the entries for a key. There are none if the key was deleted, or its value is too large or of an
+    /// unsupported type.
+    /// </summary>
     public static KeyValuePair<string, string?>[] Of(string path, KeyChange change) => change switch
     {
         { Type: "string", Texts: [var text] } => text.AsSpan().TrimStart("\uFEFF \t\r\n") is ['{' or '[', ..] ? OfJson(path, text) : [new(path, text)],
@@ -21,9 +27,13 @@ internal static class ConfigurationPaths
         _ => [],
     };
 
-    private static KeyValuePair<string, string?>[] OfItems(string path, IEnumerable<string> items) => [.. items.Select((item, place) => new KeyValuePair<string, string?>(Join(path, $"{place}"), item))];
+    private static KeyValuePair<string, string?>[] OfItems(string path, IEnumerable<string> items) =>
+        [.. items.Select((item, place) => new KeyValuePair<string, string?>(Join(path, $"{place}"), item))];
 
-    /// <summary>What only begins as JSON does is a text, such as <c>{Level} {Message}</c>.</summary>
+    /// <summary>
+    /// Flattens a JSON document. Text that only starts like JSON, such as <c>{Level} {Message}</c>, becomes a single
+    /// string value.
+    /// </summary>
     private static KeyValuePair<string, string?>[] OfJson(string path, string text)
     {
         try

@@ -3,12 +3,17 @@ using Microsoft.Extensions.Configuration;
 
 namespace Torc.Extensions;
 
-/// <summary>Follows a prefix with TORC.WATCH, at one node after the other. Readers see whole answers only: never a part of all keys.</summary>
+/// <summary>
+/// A configuration provider that follows a key prefix with TORC.WATCH, and fails over from node to node. Changes are
+/// published only after the last page of a reply, so readers never see a partly loaded configuration.
+/// </summary>
 public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(20), PauseMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Without an answer for so long, values count as old. To go to another node takes less.</summary>
+    /// <summary>
+    /// The values count as stale if no node has replied for this long. Failing over to another node takes less time.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     private readonly CancellationTokenSource _ended = new();
@@ -17,16 +22,19 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
     private Task? _following;
     private long _answeredAt;
 
-    /// <summary>All keys have come once.</summary>
+    /// <summary>Whether the initial load of all keys has finished.</summary>
     public bool HasValues => _loaded.Task.IsCompleted;
 
-    /// <summary>A node has answered in the last seconds.</summary>
+    /// <summary>Whether the values are loaded and a node has replied within the last few seconds.</summary>
     public bool IsCurrent => HasValues && Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < Silence;
 
-    /// <summary>Why the last node was left, or what a listener for reloads has thrown.</summary>
+    /// <summary>The last error that caused a failover to another node, or that a reload callback threw.</summary>
     public Exception? LastError { get; private set; }
 
-    /// <summary>The first call waits for the values. They are current from then on, so a later one has nothing to do.</summary>
+    /// <summary>
+    /// Starts watching and waits for the initial values. Later calls do nothing, because the watch keeps the values
+    /// current.
+    /// </summary>
     public override void Load()
     {
         if (_following is not null)
@@ -61,10 +69,11 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
                     Publish();
                 hasNews &= answer.HasMore;
             }
-            catch (Exception error) // whatever it is, the program goes on with its last values
+            catch (Exception error) // After any error, the application continues with the last known values.
             {
                 LastError = error;
-                revision = error.Message.Contains("no revision", StringComparison.Ordinal) ? "0" : revision; // another cluster has these addresses now
+                // An unknown revision means that a different cluster now has these addresses, so reload all keys.
+                revision = error.Message.Contains("no revision", StringComparison.Ordinal) ? "0" : revision;
                 await Task.Delay(pause, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
             }
@@ -84,7 +93,10 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
         }
     }
 
-    /// <summary>In order of keys, so that <c>Page:Size</c> counts over the member <c>Size</c> of <c>Page</c>.</summary>
+    /// <summary>
+    /// Publishes the entries. Keys are applied in sorted order, so that the key <c>Page:Size</c> overrides the member
+    /// <c>Size</c> of the key <c>Page</c>.
+    /// </summary>
     private void Publish()
     {
         var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Torc.Extensions;
 
-/// <summary>Tells what the providers know. It asks no node, so it answers at once.</summary>
+/// <summary>
+/// Reports the state of the Torc configuration providers. It contacts no node, so it returns immediately.
+/// </summary>
 internal sealed class TorcHealthCheck(IConfiguration configuration) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
@@ -23,5 +25,10 @@ internal sealed class TorcHealthCheck(IConfiguration configuration) : IHealthChe
     }
 
     private static IEnumerable<TorcConfigurationProvider> ProvidersOf(IConfiguration configuration) => ((configuration as IConfigurationRoot)?.Providers ?? [])
-        .SelectMany(static provider => provider switch { TorcConfigurationProvider own => [own], ChainedConfigurationProvider chained => ProvidersOf(chained.Configuration), _ => [] });
+        .SelectMany(static provider => provider switch
+        {
+            TorcConfigurationProvider own => [own],
+            ChainedConfigurationProvider chained => ProvidersOf(chained.Configuration),
+            _ => []
+        });
 }

@@ -7,13 +7,19 @@ internal sealed record KeyChange(string Key, string Type, string[] Texts);
 
 internal sealed record WatchAnswer(string Revision, bool IsReset, bool HasMore, KeyChange[] Changes);
 
-/// <summary>One connection of its own to one of some nodes, since a watcher waits. After any failure it takes the next node that answers.</summary>
+/// <summary>
+/// Runs TORC.WATCH on one of the configured nodes. It uses a dedicated connection, because the command blocks. After
+/// any failure, it connects to the next node that responds.
+/// </summary>
 internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
 {
-    /// <summary>A node answers after this at the latest, so that its silence tells something.</summary>
+    /// <summary>
+    /// The long-poll timeout. A healthy node replies after this time even without changes, so a longer silence
+    /// indicates a failure.
+    /// </summary>
     private const int WaitMs = 1_000;
 
-    /// <summary>A node has so long to answer before the next one is dialled too.</summary>
+    /// <summary>How long to wait for a connection attempt before also dialing the next node.</summary>
     private const int HeadStartMs = 150;
 
     private ConnectionMultiplexer? _connection;
@@ -24,9 +30,13 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
         try
         {
             _connection ??= await Connect(cancelled).ConfigureAwait(false);
-            RedisResult reply = await _connection.GetDatabase().ExecuteAsync("TORC.WATCH", prefix, "FROM", revision, "WAIT", WaitMs).WaitAsync(cancelled).ConfigureAwait(false);
+            RedisResult reply = await _connection.GetDatabase()
+                .ExecuteAsync("TORC.WATCH", prefix, "FROM", revision, "WAIT", WaitMs)
+                .WaitAsync(cancelled).ConfigureAwait(false);
             Dictionary<string, RedisResult> answer = reply.ToDictionary();
-            return new WatchAnswer((string)answer["revision"]!, (int)answer["reset"] == 1, (int)answer["more"] == 1, Array.ConvertAll((RedisResult[])answer["changes"]!, ChangeOf));
+            return new WatchAnswer(
+                (string)answer["revision"]!, (int)answer["reset"] == 1, (int)answer["more"] == 1,
+                Array.ConvertAll((RedisResult[])answer["changes"]!, ChangeOf));
         }
         catch
         {
@@ -43,9 +53,13 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
     }
 
     private static KeyChange ChangeOf(RedisResult change) =>
-        new((string)change[0]!, (string)change[1]!, change[2].IsNull ? [] : change[2].Resp2Type == ResultType.Array ? Array.ConvertAll((RedisResult[])change[2]!, static item => item.ToString()) : [(string)change[2]!]);
+        new((string)change[0]!, (string)change[1]!,
+            change[2].IsNull ? []
+            : change[2].Resp2Type == ResultType.Array
+            ? Array.ConvertAll((RedisResult[])change[2]!, static item => item.ToString())
+            : [(string)change[2]!]);
 
-    /// <summary>Aside, since that may wait for a dead node.</summary>
+    /// <summary>Closes a connection in the background, because closing may block on a dead node.</summary>
     private static Task Close(Task<ConnectionMultiplexer> dialled) => dialled.ContinueWith(
         static done => (done.Exception is null ? done.Result : null)?.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
 
@@ -80,10 +94,12 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
         ConfigurationOptions own = options.Clone();
         own.EndPoints.Clear();
         own.EndPoints.Add(options.EndPoints[node]);
-        int patienceMs = options.AsyncTimeout == new ConfigurationOptions().AsyncTimeout ? 0 : options.AsyncTimeout; // the default is long for a node that hangs
+        // The library's default timeout is too long to detect a hung node quickly, so use only an explicit one.
+        int patienceMs = options.AsyncTimeout == new ConfigurationOptions().AsyncTimeout ? 0 : options.AsyncTimeout;
         (own.AbortOnConnectFail, own.ConnectRetry, own.BacklogPolicy, own.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(patienceMs, 2 * WaitMs));
         (own.TieBreaker, own.ConfigurationChannel, own.ClientName) = ("", "", options.ClientName ?? "torc-configuration");
-        own.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false); // no second connection, and no rights beyond the watch
+        // Disabling these commands avoids a second (pub/sub) connection and the need for extra ACL permissions.
+        own.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false);
         return ConnectionMultiplexer.ConnectAsync(own);
     }
 }

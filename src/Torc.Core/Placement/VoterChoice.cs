@@ -3,20 +3,30 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Who decides the next map: the largest odd number of members up to <see cref="ClusterMap.VotersMax"/>, spread over data centres, then
-/// racks. An even number would only add a node that has to be up. Whoever votes already stays where that spreads as well. A change that would leave one
-/// voter of three keeps those that leave until it is over: with one voter, the loss of its disk would end all changes for ever.
+/// Chooses the voters, the members that agree on the next cluster map. It picks the largest odd number of members up to
+/// <see cref="ClusterMap.VotersMax"/>, spread first across data centers and then across racks. An even number would
+/// only add another node that has to be up. Current voters are preferred if the spread is equally good.
+/// If a topology change would reduce three voters to one, the leaving nodes remain voters until the change has
+/// finished, because losing the disk of a single voter would block all map changes permanently.
 /// </summary>
 public static class VoterChoice
 {
-    /// <summary>With fewer, one votes.</summary>
+    /// <summary>The smallest number of voters that tolerates a failure. Smaller clusters have one voter.</summary>
     private const int FewNodes = 3;
 
-    /// <summary>Ids in ascending order.</summary>
-    /// <param name="nodes">The members; those that join are not chosen unless there are no others, those that leave while there are enough others, those that are gone for ever not either.</param>
-    /// <param name="present">Who votes now.</param>
-    /// <param name="level">The map's level. Nodes of all releases must choose the same voters for a first map.</param>
-    /// <param name="mayGrow">More may vote than now: whoever asks has seen that all live. A map alone does not tell, and one that is dead would only be waited for.</param>
+    /// <summary>Returns the IDs of the chosen voters in ascending order.</summary>
+    /// <param name="nodes">
+    /// The members. Leaving nodes are chosen only if they are needed to reach three voters. Joining and permanently
+    /// lost nodes are chosen only if there are no other candidates.
+    /// </param>
+    /// <param name="present">The current voters.</param>
+    /// <param name="level">
+    /// The map's cluster level (feature version). Nodes of all releases must choose the same voters for an initial map.
+    /// </param>
+    /// <param name="mayGrow">
+    /// Whether the number of voters may increase, which requires the caller to have seen that all members are alive.
+    /// The map does not record liveness, and a dead voter would only delay decisions.
+    /// </param>
     public static ushort[] Choose(
         IReadOnlyList<NodeInfo> nodes, IReadOnlyList<ushort> present, byte level, bool mayGrow = false)
     {
@@ -45,7 +55,10 @@ public static class VoterChoice
         return [.. chosen.Select(node => node.Id).Order()];
     }
 
-    /// <summary>Three voters in three data centers do, but five do not if two of those have only one node.</summary>
+    /// <summary>
+    /// Whether a majority of the voters survives the loss of any one data center. This is true of three voters in three
+    /// data centers, but not of five voters if two of the data centers have only one each.
+    /// </summary>
     private static bool SurviveAnyDataCentre(List<NodeInfo> voters) =>
         voters.CountBy(static node => node.DataCentre).All(site => 2 * site.Value < voters.Count);
 }

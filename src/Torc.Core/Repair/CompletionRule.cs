@@ -3,15 +3,20 @@ using Torc.Core.Replication;
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// When a replica that may lack acknowledged writes counts again. An acknowledged write is on a quorum of complete replicas, and this one may have been among them. So
-/// it must have pulled from more complete others than a quorum leaves out, or from all others. A quorum of others would be more than is needed when the number of
-/// replicas is even: of two replicas, one that is gone for ever could never be replaced.
+/// Decides when a replica that may have lost acknowledged writes is in sync again. An acknowledged write is stored on a
+/// quorum of in-sync replicas, which may have included this replica. The replica must therefore pull either from more
+/// in-sync peers than a quorum can leave out, or from all peers.
+/// Requiring a quorum of peers would be too strict for an even replication factor: with two replicas, a permanently
+/// lost replica could never be replaced.
 /// </summary>
 public static class CompletionRule
 {
-    /// <summary>Whether so many complete ones of this replica's data centre were pulled from that each quorum there, its own vote aside, has one of them.</summary>
-    /// <param name="near">Replicas of the set in the data centre.</param>
-    /// <param name="nearComplete">Those pulled from that were complete.</param>
+    /// <summary>
+    /// Whether the replica has pulled from enough in-sync peers in its data center that every local quorum includes at
+    /// least one of those peers.
+    /// </summary>
+    /// <param name="near">The number of the partition's replicas in the data center.</param>
+    /// <param name="nearComplete">The number of in-sync peers in the data center that the replica pulled from.</param>
     public static bool MeetsLocalQuorums(int near, int nearComplete) =>
         near == 0 || nearComplete > Levels.LeftOutByQuorum(near);
 
@@ -21,18 +26,24 @@ public static class CompletionRule
     /// that they have lost too may still exist in another data center.
     /// </summary>
     /// <param name="near">The replicas in the data center, including this one.</param>
-    /// <param name="nearInSync">Those pulled from that were in sync, at least locally.</param>
+    /// <param name="nearInSync">The number of local peers pulled from that were in sync, at least locally.</param>
     public static bool IsLocallyComplete(int near, int nearInSync) => nearInSync > Levels.LeftOutByQuorum(near);
 
-    /// <summary>Whether a whole copy that stays in a set which shrinks has pulled from so many complete others that together with it no quorum is without one of them.</summary>
-    /// <param name="replicas">Of the set, or of its part in a data centre.</param>
-    /// <param name="complete">Pulled from.</param>
+    /// <summary>
+    /// Whether an in-sync replica that stays in a shrinking replica set has pulled from enough in-sync peers that every
+    /// quorum of the old set includes either the replica or one of those peers.
+    /// </summary>
+    /// <param name="replicas">The size of the replica set, or the number of its replicas in one data center.</param>
+    /// <param name="complete">The number of in-sync peers that the replica pulled from.</param>
     public static bool HasCaughtUp(int replicas, int complete) => complete >= Levels.LeftOutByQuorum(replicas);
 
-    /// <param name="replicas">Length of the partition's set: what its quorum is a quorum of.</param>
-    /// <param name="others">Replicas of the set that can be pulled from: all but this one; all of them for a newcomer that the partition is moving to.</param>
-    /// <param name="finished">Those of them with which an exchange finished.</param>
-    /// <param name="completeAtStart">Those of them that were complete when the exchange began.</param>
+    /// <param name="replicas">The size of the partition's replica set, which determines the quorum size.</param>
+    /// <param name="others">
+    /// The number of replicas that can be pulled from. This excludes the pulling replica, unless the partition is
+    /// moving to it and it is not in the set yet.
+    /// </param>
+    /// <param name="finished">The peers with which a repair exchange has finished.</param>
+    /// <param name="completeAtStart">The peers that were in sync when their exchange began.</param>
     public static bool IsComplete(int replicas, int others, ReplicaSet finished, ReplicaSet completeAtStart)
     {
         int complete = finished.And(completeAtStart).Count;

@@ -1,20 +1,30 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// How the garbage floors of both sides bear on an exchange: so that replicas that collected tombstones at different times do not bring them, or what they covered,
-/// back to each other. Rows of users only: nothing else is collected.
+/// The GC watermarks that apply to an anti-entropy exchange. A GC watermark is the timestamp up to which a replica may
+/// have collected its tombstones. Comparing watermarks keeps replicas that collected at different times from
+/// resurrecting tombstones or deleted rows on each other. This applies only to user rows, because other rows are never
+/// collected.
 /// </summary>
-/// <param name="Own">What the pulling side does not hold at or below this stamp is deleted.</param>
-/// <param name="PeerProof">What the peer holds at or below this stamp is not deleted; 0 when its copy is incomplete.</param>
+/// <param name="Own">
+/// The pulling replica's watermark. A row that it lacks at or below this timestamp has been deleted.
+/// </param>
+/// <param name="PeerProof">
+/// The timestamp up to which the peer's rows are known not to have been deleted, or 0 if the peer is catching up.
+/// </param>
 /// <param name="PruneBelow">
-/// Mostly 0. When an incomplete copy pulls from a complete one it is the peer's floor. What only this side holds at or below it is left of a row that was deleted and forgotten.
+/// The peer's watermark if the local replica is catching up from an in-sync peer, and otherwise 0. Data at or below it
+/// that only the local replica has belongs to a deleted row whose tombstone was collected.
 /// </param>
 public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProof, ulong PruneBelow)
 {
-    /// <summary>Rows at or below this stamp that this side lacks are not taken from the peer, which may not have heard of their deletes. 0: rows of any age are taken.</summary>
+    /// <summary>
+    /// Locally missing rows at or below this timestamp are not accepted from the peer, because the peer may have missed
+    /// their deletes. If this is 0, rows of any age are accepted.
+    /// </summary>
     public ulong DoubtedBelow => PeerProof >= Own ? 0 : Own;
 
-    /// <summary>Whether to leave a row of the peer alone that this side does not hold at all.</summary>
+    /// <summary>Whether to skip a row that the peer has and the local replica lacks.</summary>
     public bool Skips(in RangeEntry theirs) =>
         theirs.Max.Stamp <= Own && (DoubtedBelow != 0 || theirs.Digest == Torc.Core.Cells.RowView.Tombstone(theirs.Max).Digest);
 }

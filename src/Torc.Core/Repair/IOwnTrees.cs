@@ -1,8 +1,11 @@
 namespace Torc.Core.Repair;
 
-/// <summary>The Merkle trees of this replica's copy of one partition, as they are now.</summary>
+/// <summary>Provides the current Merkle trees of the local replica of one partition.</summary>
 public interface IOwnTrees
 {
-    /// <summary>False: there are rows, and no tree of them now. A null tree: there are no rows.</summary>
+    /// <summary>
+    /// Gets the tree of a keyspace, or null if the keyspace has no rows. Returns false if it has rows but no tree is
+    /// available yet.
+    /// </summary>
     bool TryGetTree(byte keyspace, out MerkleTree? tree);
 }

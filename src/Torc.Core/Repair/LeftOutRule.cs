@@ -4,34 +4,46 @@ using Torc.Core.Replication;
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// Which nodes a garbage floor may be agreed without: nodes that the operator has declared gone, and any unavailable
-/// node of a cache that would otherwise fill with the tombstones of evicted keys. A replica that was left out stops
-/// counting when it meets the floor, and drops what only it has below it.
+/// Decides which nodes may be left out of the agreement on a GC watermark, the timestamp up to which tombstones may be
+/// collected. These are nodes that the operator has declared gone (permanently lost), and any unavailable node of a
+/// cache that would otherwise fill up with the tombstones of evicted keys.
+/// When a replica that was left out learns of the watermark, it stops counting toward quorums until it has caught up,
+/// and drops the data below the watermark that no other replica has.
 /// </summary>
 public static class LeftOutRule
 {
     /// <summary>
-    /// Counter bits that mark the stamp of an agreement without gone nodes. The log stores only stamps, so this is
-    /// how a replica knows after a restart that some node did not promise to stay above one. The value is persisted.
+    /// The bits of a timestamp's logical counter that mark a watermark as agreed without the gone nodes. The log stores
+    /// only timestamps, so after a restart the mark is the only sign that some node never promised to issue timestamps
+    /// above the watermark. The value is persisted.
     /// </summary>
     private const ulong WithoutGoneMark = 0xFF00;
 
-    /// <summary>The highest unmarked stamp of a millisecond.</summary>
+    /// <summary>Returns the highest unmarked timestamp within a millisecond.</summary>
     public static ulong LastUnmarked(long wallMs) =>
         ((ulong)wallMs << Clocks.Version.CounterBits) + WithoutGoneMark - 1;
 
-    /// <summary>The marked stamp that follows <see cref="LastUnmarked"/> for the replica at an index.</summary>
+    /// <summary>
+    /// Returns a marked timestamp after <see cref="LastUnmarked"/> that is unique to the replica with the given index.
+    /// </summary>
     public static ulong MarkedAfter(ulong lastUnmarked, int replica) => lastUnmarked + 1 + (ulong)replica;
 
     public static bool IsWithoutGone(ulong stamp) => (stamp & WithoutGoneMark) == WithoutGoneMark;
 
-    /// <summary>A majority of the replicas takes part: any two agreements, and each agreement and each quorum, have a replica in common.</summary>
+    /// <summary>
+    /// Whether a majority of the replicas still takes part, so that the agreement shares a replica with every other
+    /// agreement and with every quorum.
+    /// </summary>
     public static bool LeavesMajority(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
-        map.Level >= ClusterLevel.FloorsOfMajorities && Count(map, partition, leftOut, dataCentre: null) <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
+        map.Level >= ClusterLevel.FloorsOfMajorities
+            && Count(map, partition, leftOut, dataCentre: null)
+            <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
 
     /// <summary>
-    /// No write that was acknowledged at the level of its keyspace can be only on those that are left out: what a cache needs that may not lose every key.
-    /// Such a write is on two replicas at least, or on its coordinator and in hints, which are waited for. So one node may be left out.
+    /// Whether every write that was acknowledged at its database's consistency level also exists outside the nodes that
+    /// are left out. A cache needs this if some of its keys must not be lost. If all levels require two
+    /// acknowledgments, a write is either on two replicas, or on its coordinator and in hints that the agreement waits
+    /// for, so one node may be left out.
     /// </summary>
     public static bool KeepsAllWrites(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut)
     {

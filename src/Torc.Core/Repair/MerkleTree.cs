@@ -1,8 +1,9 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// Which rows one replica holds of one (keyspace, partition), in a few bytes a leaf: leaf k is the XOR of the row hashes of all keys
-/// whose hash begins with the bits k. A changed row is two XORs in one leaf, wherever the row came from.
+/// A summary of the rows that a replica has in one keyspace of one partition. Leaf k is the XOR of the row hashes of
+/// all keys whose hash has the bit prefix k. Changing a row therefore costs two XORs in one leaf, regardless of where
+/// the write came from.
 /// <code>
 ///  level 0                root                     a node is the XOR of its leaves
 ///  level 1     n0      n1     …      n15           hash bits 63..60
@@ -11,9 +12,10 @@ namespace Torc.Core.Repair;
 /// </code>
 /// </summary>
 /// <remarks>
-/// Inner nodes are not kept: a node is a contiguous run of leaves and is XORed together when a peer asks, which is rare beside writes. Because
-/// a node is the XOR of its rows and not a hash of its children, trees of different depth agree on every level that both have; so each replica chooses
-/// its depth by its own rows.
+/// Inner nodes are not stored. A node covers a contiguous run of leaves, which are XORed when a peer requests the node,
+/// and that is rare compared to writes. Because a node is the XOR of its rows rather than a hash of its children, trees
+/// of different depths agree on every level that they share, so each replica can choose its depth from its own row
+/// count.
 /// </remarks>
 public sealed class MerkleTree
 {
@@ -21,7 +23,7 @@ public sealed class MerkleTree
     public const int DepthMin = 1;
     public const int DepthMax = 5;
 
-    /// <summary>With more rows a leaf than this a deeper tree is built, so that listing one leaf stays small.</summary>
+    /// <summary>Above this many rows per leaf, a deeper tree is built, so that a leaf's listing stays small.</summary>
     public const int RowsPerLeafMax = 64;
 
     private const int BitsPerLevel = 4;
@@ -41,17 +43,17 @@ public sealed class MerkleTree
 
     public int Depth { get; }
 
-    /// <summary>0 for a tree without rows.</summary>
+    /// <summary>The root hash, which is 0 for a tree without rows.</summary>
     public ulong Root => _root;
 
-    /// <summary>A row of this key changed from one row hash to another: <paramref name="change"/> is the XOR of both.</summary>
+    /// <summary>Records a row update. <paramref name="change"/> is the XOR of the old and new row hashes.</summary>
     public void Change(ulong keyHash, ulong change)
     {
         _root ^= change;
         _leaves[keyHash >> _shift] ^= change;
     }
 
-    /// <summary>A node on a level no deeper than <see cref="Depth"/>.</summary>
+    /// <summary>Computes the hash of a node. The level must not exceed <see cref="Depth"/>.</summary>
     public ulong NodeAt(int level, int index)
     {
         Check.That(level >= 0 && level <= Depth && index >= 0 && index < NodesAt(level));
@@ -64,11 +66,17 @@ public sealed class MerkleTree
 
     public static int NodesAt(int level) => 1 << level * BitsPerLevel;
 
-    /// <summary>The first hash of a node's run; that of the node after the last is 0, as in <see cref="HashRange"/>.</summary>
+    /// <summary>
+    /// Returns the first key hash that a node covers. For an index past the last node it returns 0, which
+    /// <see cref="HashRange"/> treats as the end of the hash space.
+    /// </summary>
     public static ulong FirstHash(int level, int index) =>
         index >= NodesAt(level) || level == 0 ? 0 : (ulong)index << HashBits - level * BitsPerLevel;
 
-    /// <summary>The depth at which so many rows leave no leaf crowded.</summary>
+    /// <summary>
+    /// Returns the smallest depth, up to the maximum, at which leaves average at most <see cref="RowsPerLeafMax"/>
+    /// rows.
+    /// </summary>
     public static int DepthFor(long rows)
     {
         int depth = DepthMin;

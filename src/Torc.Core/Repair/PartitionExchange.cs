@@ -2,28 +2,42 @@ namespace Torc.Core.Repair;
 
 public enum ExchangeStep
 {
-    /// <summary>Ask the peer for the roots of its trees; tell <see cref="PartitionExchange.PeerRoots"/>.</summary>
+    /// <summary>
+    /// Request the roots of the peer's trees, and pass them to <see cref="PartitionExchange.PeerRoots"/>.
+    /// </summary>
     AskRoots,
 
-    /// <summary>Ask the peer for the children of the nodes in <see cref="PartitionExchange.Question"/>; tell <see cref="PartitionExchange.PeerNodes"/>.</summary>
+    /// <summary>
+    /// Request the children of the nodes in <see cref="PartitionExchange.Question"/> from the peer, and pass them to
+    /// <see cref="PartitionExchange.PeerNodes"/>.
+    /// </summary>
     AskNodes,
 
-    /// <summary>Ask the peer for its listing of <see cref="PartitionExchange.Keyspace"/> from <see cref="PartitionExchange.From"/> to <see cref="PartitionExchange.To"/>; tell <see cref="PartitionExchange.PeerListed"/>.</summary>
+    /// <summary>
+    /// Request the peer's listing of <see cref="PartitionExchange.Keyspace"/> from <see cref="PartitionExchange.From"/>
+    /// to <see cref="PartitionExchange.To"/>, and pass it to <see cref="PartitionExchange.PeerListed"/>.
+    /// </summary>
     AskPeer,
 
-    /// <summary>Scan the own store from the same place; tell <see cref="PartitionExchange.LocalListed"/>.</summary>
+    /// <summary>
+    /// Scan the same range of the local store, and pass the result to <see cref="PartitionExchange.LocalListed"/>.
+    /// </summary>
     ScanLocal,
 
-    /// <summary>Fetch the rows of <see cref="PartitionExchange.ToFetch"/> from the peer and merge them durably; tell <see cref="PartitionExchange.RowsMerged"/>.</summary>
+    /// <summary>
+    /// Fetch the rows counted by <see cref="PartitionExchange.ToFetch"/> from the peer, merge them durably, and then
+    /// call <see cref="PartitionExchange.RowsMerged"/>.
+    /// </summary>
     FetchRows,
 
     Finished,
 }
 
 /// <summary>
-/// Pulls into one replica everything that one peer holds of one partition: keyspace after keyspace, in order of
-/// hash, one bounded range at a time; only the ranges in which both sides' Merkle trees differ, where both have them. After <see cref="ExchangeStep.Finished"/> this replica holds, joined, every row that
-/// the peer held when the exchange began.
+/// The state machine of an anti-entropy exchange, which pulls one peer's rows of a partition into the local replica. It
+/// visits each keyspace in hash order, one bounded range at a time. If both sides have Merkle trees, it visits only the
+/// ranges in which the trees differ. After <see cref="ExchangeStep.Finished"/>, the local replica has merged every row
+/// that the peer had when the exchange began.
 /// <code>
 ///  AskRoots ──PeerRoots──► AskNodes ──PeerNodes──► (level after level) ──► for each range that differs:
 ///  AskPeer ──PeerListed──► ScanLocal ──LocalListed──► FetchRows ──RowsMerged──► next range or keyspace ──► Finished
@@ -32,9 +46,10 @@ public enum ExchangeStep
 /// </code>
 /// </summary>
 /// <remarks>
-/// It only pulls: what the peer lacks, the peer pulls in its own exchange, so neither side has to trust or wait for the
-/// other's progress. A lost link or a restarted peer means beginning again: the cursor says nothing about what the
-/// peer holds now. The system keyspace comes first, so that a flush is known before the rows it covers arrive.
+/// An exchange only pulls. The peer runs its own exchange for the rows that it lacks, so neither side has to trust or
+/// wait for the other's progress. After a lost link or a restart of the peer, the exchange must start over, because the
+/// peer's data before the cursor may have changed. The system keyspace comes first, so that a FLUSHDB is known before
+/// the rows that it deleted arrive.
 /// </remarks>
 public sealed class PartitionExchange : IDisposable
 {
@@ -50,11 +65,16 @@ public sealed class PartitionExchange : IDisposable
     private int _rangeIndex;
     private ulong _remoteEnd, _stepEnd;
 
-    /// <param name="partition">The partition on both sides.</param>
-    /// <param name="peer">Node id of the replica that is asked.</param>
-    /// <param name="keyspaces">In the order to exchange, the system keyspace first.</param>
-    /// <param name="trees">This side's trees; null: everything is listed.</param>
-    /// <param name="onlyTrees">A keyspace without a tree on either side is left out, not listed: the exchange then promises nothing.</param>
+    /// <param name="partition">The partition to repair.</param>
+    /// <param name="peer">The node ID of the replica to pull from.</param>
+    /// <param name="keyspaces">
+    /// The keyspaces in the order in which to exchange them, starting with the system keyspace.
+    /// </param>
+    /// <param name="trees">The local Merkle trees, or null to list all rows.</param>
+    /// <param name="onlyTrees">
+    /// Whether to skip a keyspace for which either side has no tree, instead of listing all its rows. The exchange then
+    /// no longer guarantees that it has pulled every row.
+    /// </param>
     public PartitionExchange(int partition, ushort peer, ReadOnlySpan<byte> keyspaces, IOwnTrees? trees = null, bool onlyTrees = false)
     {
         Check.That(!keyspaces.IsEmpty);
@@ -81,31 +101,36 @@ public sealed class PartitionExchange : IDisposable
     /// <summary>First hash of the current range.</summary>
     public ulong From { get; private set; }
 
-    /// <summary>Where the range ends, exclusive; 0: with the greatest hash.</summary>
+    /// <summary>The exclusive end of the current range, or 0 for the end of the hash space.</summary>
     public ulong To { get; private set; }
 
     /// <summary>The level of the nodes in <see cref="Question"/>.</summary>
     public int Level => _descent.Level;
 
-    /// <summary>Nodes whose children are to be asked for.</summary>
+    /// <summary>The tree nodes whose children must be requested next.</summary>
     public ReadOnlySpan<int> Question => _descent.Question;
 
-    /// <summary>A keyspace was left out for want of a tree.</summary>
+    /// <summary>Whether a keyspace was skipped because a tree was not available.</summary>
     public bool LeftOut { get; private set; }
 
-    /// <summary>The peer called its partition complete in its first answer: what <see cref="CompletionRule"/> asks.</summary>
+    /// <summary>
+    /// Whether the peer's first reply reported its replica as in sync. <see cref="CompletionRule"/> needs this.
+    /// </summary>
     public bool PeerWasComplete { get; private set; }
 
-    /// <summary>Keys whose rows are to be fetched, as indices for <see cref="KeyToFetch"/>.</summary>
+    /// <summary>The number of rows to fetch. <see cref="KeyToFetch"/> returns their keys by index.</summary>
     public int ToFetch => _toFetch.Count;
 
     /// <summary>
-    /// Rows that <see cref="LocalListed"/> was just given and the peer does not hold. Their parts at or below <see cref="ExchangeWatermarks.PruneBelow"/> were deleted, and
-    /// the peer has forgotten that. Empty when the stamp is 0.
+    /// The indexes of the rows in the last <see cref="LocalListed"/> listing that the peer does not have. Their data at
+    /// or below <see cref="ExchangeWatermarks.PruneBelow"/> was deleted, and the peer has collected the tombstones. The
+    /// list is empty if that timestamp is 0.
     /// </summary>
     public IReadOnlyList<int> ToPrune => _toPrune;
 
-    /// <summary>How garbage floors bear on it; nothing until the peer told its roots.</summary>
+    /// <summary>
+    /// The tombstone GC watermarks that apply to this exchange. They are zero until the peer's roots arrive.
+    /// </summary>
     public ExchangeWatermarks Floors { get; private set; }
 
     /// <summary>Rows compared and rows fetched so far, for progress and metrics.</summary>
@@ -120,7 +145,9 @@ public sealed class PartitionExchange : IDisposable
 
     public RangeEntry EntryToFetch(int index) => _remote[_toFetch[index]];
 
-    /// <summary>The peer's roots, encoded as <see cref="PeerRoot"/> says; false when they are malformed.</summary>
+    /// <summary>
+    /// Accepts the peer's roots, in the format of <see cref="PeerRoot"/>. Returns false if they are malformed.
+    /// </summary>
     public bool PeerRoots(bool peerIsComplete, ReadOnlySpan<byte> roots, in ExchangeWatermarks floors = default)
     {
         Check.That(Step == ExchangeStep.AskRoots);
@@ -133,7 +160,10 @@ public sealed class PartitionExchange : IDisposable
         return true;
     }
 
-    /// <summary>The children of the nodes in <see cref="Question"/>, each 8 bytes; <paramref name="answered"/> false: the peer has no such tree now.</summary>
+    /// <summary>
+    /// Accepts the 8-byte hashes of the children of the nodes in <see cref="Question"/>. <paramref name="answered"/> is
+    /// false if the peer currently has no such tree.
+    /// </summary>
     public void PeerNodes(bool answered, ReadOnlySpan<byte> hashes)
     {
         Check.That(Step == ExchangeStep.AskNodes);
@@ -146,14 +176,18 @@ public sealed class PartitionExchange : IDisposable
             FirstRange();
     }
 
-    /// <summary>The peer's answer for [<see cref="From"/>, end); false when it is malformed: give the exchange up.</summary>
+    /// <summary>
+    /// Accepts the peer's listing of [<see cref="From"/>, end). Returns false if the listing is malformed or unusable,
+    /// in which case the caller must abandon the exchange.
+    /// </summary>
     public bool PeerListed(ulong end, bool peerIsComplete, ReadOnlySpan<byte> listing)
     {
         Check.That(Step == ExchangeStep.AskPeer);
         BytesCompared += listing.Length;
         if (!HashRange.IsProper(From, end) || HashRange.NearerEnd(end, To) != end || !_remote.TryDecode(listing, From, end))
             return false;
-        // What a copy that met damage leaves out is not deleted.
+        // The peer is no longer in sync, for example after corruption, so a row that it omits may be lost rather than
+        // deleted.
         if (Prunes && !peerIsComplete)
             return false;
         if (_trees is null && _keyspaceIndex == 0 && From == 0)
@@ -166,7 +200,10 @@ public sealed class PartitionExchange : IDisposable
         return true;
     }
 
-    /// <summary>The own rows of [<see cref="From"/>, end), sorted. Finds what differs up to the nearer end.</summary>
+    /// <summary>
+    /// Accepts the sorted local rows of [<see cref="From"/>, end), and finds the differences in the range that both
+    /// listings cover.
+    /// </summary>
     public void LocalListed(ulong end, RangeListing local)
     {
         Check.That(Step == ExchangeStep.ScanLocal && HashRange.IsProper(From, end));
@@ -193,7 +230,9 @@ public sealed class PartitionExchange : IDisposable
             Advance(_stepEnd);
     }
 
-    /// <summary>Every row of <see cref="ToFetch"/> is merged and durable here (or the peer no longer has it).</summary>
+    /// <summary>
+    /// Advances after every row to fetch has been merged durably, or was found to be missing on the peer.
+    /// </summary>
     public void RowsMerged()
     {
         Check.That(Step == ExchangeStep.FetchRows);
@@ -204,7 +243,7 @@ public sealed class PartitionExchange : IDisposable
 
     public void Dispose() => _remote.Dispose();
 
-    /// <summary>Any keyspace but the first, the system's.</summary>
+    /// <summary>Whether the current keyspace holds user data, as all but the first do.</summary>
     private bool IsOfUsers => _keyspaceIndex > 0;
 
     private bool Prunes => Floors.PruneBelow > 0 && IsOfUsers;

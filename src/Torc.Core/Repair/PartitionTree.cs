@@ -1,33 +1,35 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// The Merkle tree of one (keyspace, partition) through its life: built by scanning the rows in order of hash, a range at a time, while
-/// writes go on; then kept with each change; built again, deeper, when rows have become many.
+/// Maintains the Merkle tree of one keyspace of one partition. The tree is built by scanning the rows in hash order,
+/// one range at a time, while writes continue. It is then updated on every write, and rebuilt with more levels when the
+/// row count outgrows it.
 /// </summary>
 /// <remarks>
-/// Invariant: <see cref="Tree"/>, when there is one, is the tree of exactly the rows that are stored now. A build under way covers exactly the rows
-/// below the hash that its scan has reached: a change below counts at once, one above is met by the scan.
+/// Invariant: if <see cref="Tree"/> is not null, it covers exactly the rows that are currently stored. A build in
+/// progress covers exactly the rows below the scan position. A write below that position is applied to the new tree
+/// immediately, and the scan picks up any other write later.
 /// </remarks>
 public sealed class PartitionTree
 {
     private MerkleTree? _building;
     private ulong _reached;
 
-    /// <param name="isEmpty">No rows are stored, so the tree needs no scan.</param>
+    /// <param name="isEmpty">Whether no rows are stored, in which case no scan is needed.</param>
     public PartitionTree(bool isEmpty) => Tree = isEmpty ? new MerkleTree(MerkleTree.DepthMin) : null;
 
-    /// <summary>Null until the first build ends.</summary>
+    /// <summary>The current tree, or null until the first build finishes.</summary>
     public MerkleTree? Tree { get; private set; }
 
     public bool IsBuilding => _building is not null;
 
-    /// <summary>Where the next range of the scan begins.</summary>
+    /// <summary>The hash at which the next range of the scan begins.</summary>
     public ulong Reached => _reached;
 
-    /// <summary>Whether a build is due for so many rows.</summary>
+    /// <summary>Whether the tree is missing or too shallow for the given row count, and so must be built.</summary>
     public bool IsShallow(long rows) => Tree is null || MerkleTree.DepthFor(rows) > Tree.Depth;
 
-    /// <summary>The row of a key changed, from one row hash to another; 0: no row.</summary>
+    /// <summary>Records that a key's row hash has changed. A row hash of 0 means that there is no row.</summary>
     public void Change(ulong keyHash, ulong before, ulong after)
     {
         Tree?.Change(keyHash, before ^ after);
@@ -41,13 +43,16 @@ public sealed class PartitionTree
         _reached = 0;
     }
 
-    /// <summary>The tree that there is stays as it is.</summary>
+    /// <summary>Discards the build in progress, and keeps the current tree.</summary>
     public void AbandonBuild() => _building = null;
 
-    /// <summary>A row of the range that begins at <see cref="Reached"/>.</summary>
+    /// <summary>Adds a scanned row of the range that begins at <see cref="Reached"/> to the new tree.</summary>
     public void Count(ulong keyHash, ulong rowHash) => _building!.Change(keyHash, rowHash);
 
-    /// <summary>Every row below <paramref name="end"/> has been counted, in the same step as the first of the range; 0: all rows.</summary>
+    /// <summary>
+    /// Moves the scan position to <paramref name="end"/>, or finishes the build if that is 0. All rows of the range
+    /// must have been passed to <see cref="Count"/>, with no write between the first of them and this call.
+    /// </summary>
     public void RangeCounted(ulong end)
     {
         Check.That(HashRange.IsProper(_reached, end));

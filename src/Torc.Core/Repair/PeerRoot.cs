@@ -1,7 +1,8 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// The root of one keyspace's tree of a partition, as a replica tells it. Keyspaces without rows are left out.
+/// The Merkle root that a replica reports for one keyspace of a partition. The encoded list omits keyspaces without
+/// rows. Field sizes are in bytes, and a depth of 0 means that the tree is not built.
 /// <code>
 /// +------------+----------------------+--------+
 /// | keyspace 1 | depth 1, 0: no tree  | root 8 |   each keyspace with rows
@@ -12,7 +13,7 @@ public readonly record struct PeerRoot(bool IsEmpty, int Depth, ulong Hash)
 {
     public bool IsBuilt => Depth > 0;
 
-    /// <summary>Appends one; a null tree: there are rows, and no tree of them now.</summary>
+    /// <summary>Appends one root. A null tree means that the keyspace has rows, but its tree is not built.</summary>
     public static void Write(ByteWriter to, byte keyspace, MerkleTree? tree)
     {
         to.WriteByte(keyspace);
@@ -20,7 +21,10 @@ public readonly record struct PeerRoot(bool IsEmpty, int Depth, ulong Hash)
         to.WriteUInt64(tree?.Root ?? 0);
     }
 
-    /// <summary>Fills one for each keyspace of the list; false unless each that was sent is one of them.</summary>
+    /// <summary>
+    /// Decodes one root for each of the given keyspaces. Returns false if the input is malformed or names another
+    /// keyspace.
+    /// </summary>
     public static bool TryReadAll(ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> keyspaces, Span<PeerRoot> roots)
     {
         roots.Fill(new PeerRoot(IsEmpty: true, 0, 0));
@@ -32,7 +36,7 @@ public readonly record struct PeerRoot(bool IsEmpty, int Depth, ulong Hash)
             ulong hash = reader.ReadUInt64();
             if (reader.Failed || place < 0 || depth > MerkleTree.DepthMax)
                 return false;
-            // Rows that are all under the floor leave a root of 0.
+            // The root is 0 if a FLUSHDB has deleted all the rows that are still stored.
             roots[place] = new PeerRoot(IsEmpty: depth > 0 && hash == 0, depth, hash);
         }
         return true;

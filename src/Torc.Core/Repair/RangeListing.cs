@@ -1,8 +1,9 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// What one replica holds of one hash range of one (keyspace, partition): for every key the greatest version and the
-/// digest of its row, in order of (hash, key). Reusable; keys are copied into one buffer.
+/// Lists the rows that a replica has in one hash range of one keyspace and partition. Each entry has a key and the
+/// greatest version and digest of its row, and entries are ordered by (hash, key). The listing is reusable, and copies
+/// all keys into one buffer. A version consists of a timestamp and an actor (the issuer). Sizes are in bytes:
 /// <code>
 /// +----------+   each entry, ascending by (hash, key):
 /// | count  4 |   key length 4, key, greatest version's stamp 8 and actor 8, digest 8
@@ -12,7 +13,7 @@ namespace Torc.Core.Repair;
 /// </summary>
 public sealed class RangeListing : IDisposable
 {
-    /// <summary>A listing holds no more entries than this; a scan asks for far fewer.</summary>
+    /// <summary>The maximum number of entries. A scan requests far fewer.</summary>
     public const int EntriesMax = 1 << 16;
 
     private readonly ByteWriter _keys = new();
@@ -23,7 +24,7 @@ public sealed class RangeListing : IDisposable
 
     public int Count => _entries.Count;
 
-    /// <summary>Bytes of all keys: what a caller with a budget looks at.</summary>
+    /// <summary>The total size of the keys, which lets a caller enforce a size limit.</summary>
     public int KeyBytes => _keys.Length;
 
     public RangeEntry this[int index] => _entries[index];
@@ -36,7 +37,10 @@ public sealed class RangeListing : IDisposable
         _entries.Clear();
     }
 
-    /// <summary>Adds a row in any order; false when the listing is full. <see cref="Sort"/> before use.</summary>
+    /// <summary>
+    /// Adds a row, or returns false if the listing is full. Rows may be added in any order, but call <see cref="Sort"/>
+    /// before using the listing.
+    /// </summary>
     public bool Add(ulong hash, ReadOnlySpan<byte> key, Version max, ulong digest)
     {
         if (_entries.Count >= EntriesMax)
@@ -61,7 +65,10 @@ public sealed class RangeListing : IDisposable
         }
     }
 
-    /// <summary>Replaces the contents by a peer's listing; false, and empty, unless it is sorted, without repeats and within [from, end).</summary>
+    /// <summary>
+    /// Replaces the contents with a peer's listing. Returns false and leaves the listing empty unless the input is
+    /// sorted, free of duplicates and within [from, end).
+    /// </summary>
     public bool TryDecode(ReadOnlySpan<byte> bytes, ulong from, ulong end)
     {
         Clear();

@@ -1,30 +1,48 @@
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// What one copy of a partition has durably said about its garbage floor. All three are stamps of the hybrid clock, and speak of versions with that stamp or an older one.
+/// A replica's durable progress in agreeing on its partition's GC watermark, the timestamp up to which tombstones may
+/// be collected. All three values are hybrid clock timestamps, and apply to versions at or below them.
 /// </summary>
-/// <param name="Floor">In force: what this copy does not hold at or below it is deleted. Only rises, except that a newcomer's begins at 0.</param>
-/// <param name="Held">This copy holds, joined, whatever any replica held at or below it when all of them had closed it. 0 when the copy was incomplete since.</param>
-/// <param name="Closed">This node stamps nothing at or below it any more, and keeps no hints of that age.</param>
+/// <param name="Floor">
+/// The GC watermark in effect. A row that the replica lacks at or below it has been deleted. It only rises, except when
+/// <see cref="BecameUnknown"/> resets it to 0.
+/// </param>
+/// <param name="Held">
+/// The replica has merged all data at or below this timestamp that any replica had once all nodes had closed the
+/// timestamp. It is reset to 0 when the replica falls out of sync.
+/// </param>
+/// <param name="Closed">
+/// This node no longer issues timestamps at or below this one, and stores no hints that old.
+/// </param>
 /// <remarks>
-/// A floor is agreed in three steps (<see cref="WatermarkAgreement"/>), and each replica goes through them in this order: Closed, Held, Floor. docs/internals/tombstones.md
-/// says why it is safe to forget tombstones below a floor.
+/// A watermark is agreed in three steps (<see cref="WatermarkAgreement"/>), which advance Closed, Held and Floor in
+/// that order. docs/internals/tombstones.md explains why it is safe to drop tombstones below the watermark.
 /// </remarks>
 public readonly record struct ReplicaWatermark(ulong Floor, ulong Held, ulong Closed)
 {
-    /// <summary>Whatever a complete copy holds at or below it is not deleted: no tombstone that was collected anywhere was over it.</summary>
+    /// <summary>
+    /// The timestamp up to which an in-sync replica's rows are known to be live: no tombstone that was collected on any
+    /// replica had deleted them.
+    /// </summary>
     public ulong Proven => Math.Max(Floor, Held);
 
     public ReplicaWatermark Close(ulong stamp) => this with { Closed = Math.Max(Closed, stamp) };
 
-    /// <summary>After exchanges with all other replicas that began when all had closed the stamp.</summary>
+    /// <summary>
+    /// Records that the replica has pulled from all other replicas, in exchanges that began after all nodes had closed
+    /// the timestamp.
+    /// </summary>
     public ReplicaWatermark Hold(ulong stamp)
     {
         Check.That(Closed >= stamp);
         return this with { Held = Math.Max(Held, stamp) };
     }
 
-    /// <summary>Whether a complete copy may take over a floor that others have agreed on: it was one of them, or has pulled from one since.</summary>
+    /// <summary>
+    /// Whether an in-sync replica may adopt a watermark that others have agreed on. It may if it took part in the
+    /// agreement, or has since pulled from a replica that did.
+    /// </summary>
     public bool MayRaise(ulong stamp) => Proven >= stamp;
 
     public ReplicaWatermark Raise(ulong stamp)
@@ -34,18 +52,22 @@ public readonly record struct ReplicaWatermark(ulong Floor, ulong Held, ulong Cl
     }
 
     /// <summary>
-    /// The copy may miss the end of its log. What is left is the copy of an earlier moment, and its floor is as right as it was then. What the copy pulled later may be
-    /// gone.
+    /// Returns the state after the replica may have lost the end of its log. The remaining log is a valid earlier
+    /// state, so its watermark is still correct, but rows that the replica pulled later may be lost.
     /// </summary>
     public ReplicaWatermark BecameIncomplete() => this with { Held = 0 };
 
     /// <summary>
-    /// The copy begins anew as a newcomer, or has met damage, which takes rows of any age. So what it lacks need not be deleted. With a floor it would not pull the
-    /// rows that it lost, and others would drop theirs.
+    /// Returns the state of a replica that starts empty, or that has found corruption and may have lost rows of any
+    /// age. A missing row then no longer implies a delete. If the replica kept its watermark, it would not pull the
+    /// lost rows, and other replicas would drop them too.
     /// </summary>
     public ReplicaWatermark BecameUnknown() => this with { Floor = 0, Held = 0 };
 
-    /// <summary>The copy was completed by exchanges with complete ones. It has dropped what they did not hold, and takes over the greatest of their floors.</summary>
+    /// <summary>
+    /// Returns the state after the replica has caught up from in-sync peers. It has dropped the old rows that they
+    /// lacked, and adopts the highest of their watermarks.
+    /// </summary>
     public ReplicaWatermark BecameComplete(ulong floor, ulong proven)
     {
         ulong taken = Math.Max(Floor, floor);

@@ -14,10 +14,11 @@ public struct RowHashInput
     /// <summary>None if <see cref="Hash"/> is already known.</summary>
     internal RowKind Kind;
     internal bool HasExpiry;
-    internal bool HasChanges;
+    internal bool HasChanges; // whether the row records the request IDs of recent updates
 
-    /// <summary>The parameters are those of <see cref="RowHash.Of"/>.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)] // every write would clear its large frame, even without trees
+    /// <summary>Captures the input for a row's hash. The parameters are those of <see cref="RowHash.Of"/>.</summary>
+    // If inlined, every write would have to zero this method's large stack frame, even when Merkle trees are off.
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public static void Read(ulong keyHash, in RowView row, Version floor, out RowHashInput input)
     {
         input = default;
@@ -39,10 +40,12 @@ public struct RowHashInput
 /// Computes <see cref="RowHash.Of"/> for many rows at once, with vector instructions. The hash of a
 /// <see cref="SimpleRow"/> takes about fifty multiplications, and every update needs two hashes on each replica.
 /// </summary>
-/// <param name="sums">Each hash is XORed into one of these, at the latest by <see cref="Flush"/>.</param>
+/// <param name="sums">
+/// The accumulators. Each hash is XORed into one of them no later than the next <see cref="Flush"/>.
+/// </param>
 public sealed class RowHashBatch(ulong[] sums)
 {
-    /// <summary>A multiple of every vector length, and small enough for the first cache level.</summary>
+    /// <summary>The batch size: a multiple of every vector length, and small enough for the L1 cache.</summary>
     private const int RowsMax = 32;
 
     private const int KindBits = 8;
@@ -86,7 +89,9 @@ public sealed class RowHashBatch(ulong[] sums)
         _count = 0;
     }
 
-    /// <summary>The same steps as <see cref="RowView.Digest"/> and <see cref="RowHash.Of"/>.</summary>
+    /// <summary>
+    /// Hashes one vector of rows, with the same steps as <see cref="RowView.Digest"/> and <see cref="RowHash.Of"/>.
+    /// </summary>
     private Vector<ulong> HashesFrom(int first)
     {
         var stamps = new Vector<ulong>(_stamps, first);

@@ -3,17 +3,20 @@ using System.Buffers.Binary;
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// Finds the hash ranges in which a peer's Merkle tree differs from the own one: level by level, asking for the children of the nodes
-/// that differ, down to the leaves of the shallower tree.
+/// Finds the hash ranges in which a peer's Merkle tree differs from the local tree. It descends level by level,
+/// requesting the children of the nodes that differ, down to the leaves of the shallower tree.
 /// </summary>
 /// <remarks>
-/// Mostly only what the peer holds is of interest: a node that is 0 at the peer has no rows there. Rows go on changing on both sides meanwhile. At worst a range is
-/// listed for nothing, or a new row is found by the next exchange. No old row is missed: what the peer held before the first question, and this side still lacks, keeps
-/// its whole path different.
+/// Usually only the peer's rows matter, so a node whose hash is 0 on the peer is skipped as empty. Both sides keep
+/// accepting writes during the descent. At worst, a range is listed unnecessarily, or a new row is left for the next
+/// exchange. No old row is missed: a row that the peer had before the first request, and that the local replica still
+/// lacks, makes every node on its path differ.
 /// </remarks>
 public sealed class TreeDescent
 {
-    /// <summary>Nodes whose children are asked for in one message: its answer has 16 hashes of 8 bytes for each.</summary>
+    /// <summary>
+    /// The maximum number of nodes in one request. The reply has 16 child hashes of 8 bytes for each node.
+    /// </summary>
     public const int NodesPerQuestionMax = 128;
 
     private readonly List<int> _asked = [];
@@ -22,19 +25,19 @@ public sealed class TreeDescent
     private int _depth, _from;
     private bool _bothWays;
 
-    /// <summary>The level of the nodes whose children are to be asked for.</summary>
+    /// <summary>The level of the nodes whose children must be requested next.</summary>
     public int Level { get; private set; }
 
-    /// <summary>The ranges are known.</summary>
+    /// <summary>Whether the descent has finished, so that <see cref="Ranges"/> is final.</summary>
     public bool IsFinished { get; private set; }
 
-    /// <summary>Ascending; neighbours are one range.</summary>
+    /// <summary>The differing ranges in ascending order, with adjacent ranges merged.</summary>
     public IReadOnlyList<(ulong From, ulong End)> Ranges => _ranges;
 
-    /// <summary>The roots differ.</summary>
-    /// <param name="ownDepth">Of this side's tree.</param>
-    /// <param name="peerDepth">Of the peer's.</param>
-    /// <param name="bothWays">Ranges in which only this side holds rows are of interest too.</param>
+    /// <summary>Starts the descent of two trees whose roots differ.</summary>
+    /// <param name="ownDepth">The depth of the local tree.</param>
+    /// <param name="peerDepth">The depth of the peer's tree.</param>
+    /// <param name="bothWays">Whether to also report ranges in which only the local replica has rows.</param>
     public void Begin(int ownDepth, int peerDepth, bool bothWays = false)
     {
         _bothWays = bothWays;
@@ -49,7 +52,10 @@ public sealed class TreeDescent
         _from = 0;
     }
 
-    /// <summary>The whole keyspace is one range: one side has no tree now, or this side has no rows.</summary>
+    /// <summary>
+    /// Skips the descent and reports the whole hash space as one range. This is used when either side has no tree, or
+    /// the local replica has no rows.
+    /// </summary>
     public void TakeAll()
     {
         IsFinished = true;
@@ -57,11 +63,14 @@ public sealed class TreeDescent
         _ranges.Add((0, 0));
     }
 
-    /// <summary>The next nodes whose children are to be asked for, on <see cref="Level"/>.</summary>
+    /// <summary>The nodes on <see cref="Level"/> whose children must be requested next.</summary>
     public ReadOnlySpan<int> Question =>
         System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_asked).Slice(_from, Math.Min(NodesPerQuestionMax, _asked.Count - _from));
 
-    /// <summary>The peer's answer: all children of the <see cref="Question"/> in order. False when it is malformed, or when the own tree is no longer as deep.</summary>
+    /// <summary>
+    /// Processes the peer's reply, which has the hashes of all children of <see cref="Question"/> in order. Returns
+    /// false if the reply is malformed, or if the local tree is no longer deep enough.
+    /// </summary>
     public bool Answer(ReadOnlySpan<byte> hashes, MerkleTree? own)
     {
         ReadOnlySpan<int> question = Question;
@@ -83,7 +92,10 @@ public sealed class TreeDescent
         return true;
     }
 
-    /// <summary>What a replica answers; false when its tree is not so deep, or a node is none of the level's.</summary>
+    /// <summary>
+    /// Writes the reply to a peer's request for child hashes. Returns false if the tree is not deep enough or a node
+    /// index is out of range.
+    /// </summary>
     public static bool TryAnswer(MerkleTree? tree, int level, ReadOnlySpan<byte> nodes, ByteWriter answer)
     {
         if (level < 0 || level >= MerkleTree.DepthMax || (tree is not null && tree.Depth <= level))

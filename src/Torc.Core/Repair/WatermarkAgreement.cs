@@ -1,40 +1,51 @@
 namespace Torc.Core.Repair;
 
-/// <summary>What is asked of a node. Numbers are sent, so they are frozen by a test.</summary>
+/// <summary>A step of the agreement on a GC watermark. The values are sent to peers, so a test freezes them.</summary>
 public enum WatermarkStep : byte
 {
-    /// <summary>Of every node of the map: keep no hints of the partition at or below the stamp and take none; replicas: stamp nothing at or below it any more.</summary>
+    /// <summary>
+    /// Sent to every node. The node must store and accept no more hints for the partition at or below the timestamp. A
+    /// replica must also stop issuing timestamps at or below it.
+    /// </summary>
     Close = 1,
 
-    /// <summary>Of every replica, when all nodes have closed: pull from every other replica, and say so when that is done.</summary>
+    /// <summary>
+    /// Sent to every replica after all nodes have closed. The replica pulls from every other replica, and confirms when
+    /// it holds all their data.
+    /// </summary>
     Hold = 2,
 
-    /// <summary>Of every replica, when all of them hold everything: the stamp is the floor.</summary>
+    /// <summary>Sent to every replica after all have confirmed Hold. The timestamp becomes the watermark.</summary>
     Raise = 3,
 }
 
 public enum WatermarkAnswer : byte
 {
-    /// <summary>Done, and in the log.</summary>
+    /// <summary>The step is done and recorded in the node's log.</summary>
     Done = 1,
 
-    /// <summary>Ask again.</summary>
+    /// <summary>The step is not done yet, and the request should be repeated.</summary>
     NotYet = 2,
 
-    /// <summary>It will not be: the copy is incomplete, or knows of a later agreement.</summary>
+    /// <summary>
+    /// The node will not do the step, because its replica is catching up or it knows of a later agreement.
+    /// </summary>
     Refused = 3,
 }
 
 /// <summary>
-/// One attempt to raise a partition's garbage floor, at the replica that makes it: asks, and asks again, until all have answered a step, and only then begins the next.
+/// The initiator's state for one attempt to raise a partition's GC watermark, the timestamp up to which tombstones may
+/// be collected. Each step is requested repeatedly until all participants confirm it, and only then does the next step
+/// begin.
 /// <code>
 ///  Close ──all nodes of the map──► Hold ──all replicas──► Raise ──all replicas──► finished
-///    └────── a refusal, a change of the map, or time: nothing happened, a later attempt takes another stamp
+///    └────── refusal, new cluster map or timeout: no effect, and a later attempt uses a new timestamp
 /// </code>
 /// </summary>
 /// <remarks>
-/// It does not matter who attempts it, how many do at once, or how the attempt ends: what a node has said is in its log and holds for all. A replica that never hears that the floor was raised
-/// meets it at its next exchange with one that did.
+/// Safety does not depend on which replica makes an attempt, how many attempts run at once, or how they end, because
+/// each node logs its confirmations and honors them in all attempts. A replica that misses the Raise step learns the
+/// watermark in its next repair exchange with a replica that has it.
 /// </remarks>
 public sealed class WatermarkAgreement
 {
@@ -42,9 +53,9 @@ public sealed class WatermarkAgreement
     private readonly List<ushort> _replicas = [];
     private readonly HashSet<ushort> _done = [];
 
-    /// <param name="stamp">The floor to be; no other attempt has the same.</param>
-    /// <param name="nodes">All of the map.</param>
-    /// <param name="replicas">Of the partition, which is not moving.</param>
+    /// <param name="stamp">The proposed watermark, which is unique to this attempt.</param>
+    /// <param name="nodes">All nodes of the cluster map.</param>
+    /// <param name="replicas">The replicas of the partition, which must not be moving.</param>
     public WatermarkAgreement(ulong stamp, IEnumerable<ushort> nodes, ReadOnlySpan<ushort> replicas)
     {
         Check.That(stamp > 0 && replicas.Length > 0);
@@ -64,23 +75,28 @@ public sealed class WatermarkAgreement
     /// <summary>The attempt finishes after this step.</summary>
     public WatermarkStep LastStep { get; init; } = WatermarkStep.Raise;
 
-    /// <summary>The last step is done; after <see cref="WatermarkStep.Raise"/> every replica has the floor.</summary>
+    /// <summary>
+    /// Whether the last step is done. After <see cref="WatermarkStep.Raise"/>, the new watermark is in effect.
+    /// </summary>
     public bool IsFinished { get; private set; }
 
     public bool HasFailed { get; private set; }
 
-    /// <summary>Whom the step is asked of.</summary>
+    /// <summary>The nodes that must confirm the current step.</summary>
     public IReadOnlyList<ushort> Asked => Step == WatermarkStep.Close ? _nodes : _replicas;
 
-    /// <summary>The step waits for a node.</summary>
+    /// <summary>Whether the current step is still waiting for the given node.</summary>
     public bool Awaits(ushort node) => !IsFinished && !HasFailed && Asked.Contains(node) && !_done.Contains(node);
 
-    /// <summary>True when a step ended: the next is to be asked at once.</summary>
+    /// <summary>
+    /// Records a node's answer. Returns true if a new step has begun, which the caller should request immediately.
+    /// </summary>
     public bool Answered(ushort node, WatermarkStep step, WatermarkAnswer answer)
     {
         if (step != Step || !Awaits(node) || answer == WatermarkAnswer.NotYet)
             return false;
-        // Once it is raised somewhere there is no way back: who refuses then meets the floor in an exchange.
+        // Raise cannot be undone once any replica has applied it. A replica that refuses Raise learns the watermark in
+        // a later repair exchange.
         if (answer == WatermarkAnswer.Refused && Step != WatermarkStep.Raise)
         {
             HasFailed = true;

@@ -1,6 +1,9 @@
 namespace Torc.Core.Replication;
 
-/// <summary>How many complete replicas must answer a read or hold a write. Persisted and sent: the numbers are frozen.</summary>
+/// <summary>
+/// How many in-sync replicas must answer a read or store a write. The values are persisted and sent to peers, so they
+/// must not change.
+/// </summary>
 public enum ConsistencyLevel : byte
 {
     One = 0,
@@ -8,12 +11,12 @@ public enum ConsistencyLevel : byte
     Quorum = 2,
     All = 3,
 
-    /// <summary>One in the coordinator's data centre.</summary>
+    /// <summary>One replica in the coordinator's data center.</summary>
     LocalOne = 4,
 
     /// <summary>A majority of the replicas in the coordinator's data centre.</summary>
     LocalQuorum = 5,
 
-    /// <summary>A majority of the replicas in each data centre that has any.</summary>
+    /// <summary>A majority of the replicas in each data center that has replicas.</summary>
     EachQuorum = 6,
 }

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Replication;
 
-/// <summary>What consistency levels mean for a number of replicas, and their names as users write them.</summary>
+/// <summary>The quorum arithmetic and the user-facing names of the consistency levels.</summary>
 public static class Levels
 {
     private static readonly string[] Names = ["ONE", "TWO", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"];
@@ -10,7 +10,9 @@ public static class Levels
     /// <summary>All names, for messages: "ONE, TWO, …".</summary>
     public static string AllNames { get; } = string.Join(", ", Names);
 
-    /// <summary>Replicas needed out of <paramref name="replicas"/> that count together; never more than there are.</summary>
+    /// <summary>
+    /// Returns how many of <paramref name="replicas"/> replicas the level requires, which is never more than exist.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Required(ConsistencyLevel level, int replicas)
     {
@@ -24,13 +26,19 @@ public static class Levels
         };
     }
 
-    /// <summary>How many of so many replicas a quorum leaves out at the most: one more, and every quorum has one of them.</summary>
+    /// <summary>
+    /// Returns the largest number of replicas that a quorum can leave out. Any larger set of replicas intersects every
+    /// quorum.
+    /// </summary>
     public static int LeftOutByQuorum(int replicas) => replicas == 0 ? 0 : replicas - Required(ConsistencyLevel.Quorum, replicas);
 
-    /// <summary>Only replicas in the data centre of the node that the client is connected to may coordinate and count.</summary>
+    /// <summary>
+    /// Whether the level is restricted to the data center of the client's node, so that only replicas there may
+    /// coordinate the request and count toward the level.
+    /// </summary>
     public static bool IsLocal(ConsistencyLevel level) => level is ConsistencyLevel.LocalOne or ConsistencyLevel.LocalQuorum;
 
-    /// <summary>The level, or a majority of the same replicas when it asks for less.</summary>
+    /// <summary>Raises a level below quorum to QUORUM, or to LOCAL_QUORUM if the level is local.</summary>
     public static ConsistencyLevel AtLeastQuorum(ConsistencyLevel level) => level switch
     {
         ConsistencyLevel.One or ConsistencyLevel.Two => ConsistencyLevel.Quorum,
@@ -38,13 +46,13 @@ public static class Levels
         _ => level,
     };
 
-    /// <summary>The level, or a majority of all replicas when it asks for less, or for those of one data centre.</summary>
+    /// <summary>Raises a level that is below quorum, or local to one data center, to QUORUM.</summary>
     public static ConsistencyLevel AtLeastQuorumOfAll(ConsistencyLevel level) =>
         level is ConsistencyLevel.All or ConsistencyLevel.EachQuorum ? level : ConsistencyLevel.Quorum;
 
     public static string NameOf(ConsistencyLevel level) => Names[(int)level];
 
-    /// <summary>Any letter case; false when the name is not one of a level.</summary>
+    /// <summary>Parses a level name, ignoring case. Returns false if the name is unknown.</summary>
     public static bool TryParse(string name, out ConsistencyLevel level)
     {
         int index = Array.FindIndex(Names, known => known.Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -2,7 +2,7 @@ namespace Torc.Core.Replication;
 
 public enum ReadDecision
 {
-    /// <summary>Not enough complete replicas have answered.</summary>
+    /// <summary>Not enough in-sync replicas have answered.</summary>
     Waiting,
 
     /// <summary>The answers agree: reply with the row of <see cref="QuorumRead.DataReplica"/>.</summary>
@@ -11,32 +11,34 @@ public enum ReadDecision
     /// <summary>Ask the replicas of <see cref="QuorumRead.TakeDataNeeded"/> for their rows.</summary>
     FetchData,
 
-    /// <summary>Every differing row is here: merge all that arrived, then call <see cref="QuorumRead.Merged"/>.</summary>
+    /// <summary>Every differing row has arrived. Merge the rows, then call <see cref="QuorumRead.Merged"/>.</summary>
     Merge,
 
     /// <summary>Send the merged row to the replicas of <see cref="QuorumRead.TakeRepairsNeeded"/> and wait.</summary>
     Repair,
 
-    /// <summary>Enough complete replicas hold the merged row: reply with it.</summary>
+    /// <summary>Enough in-sync replicas have the merged row. Reply with that row.</summary>
     Repaired,
 
-    /// <summary>The rest cannot reach the required number: TIMEOUT.</summary>
+    /// <summary>Too few usable replicas remain to meet the level. Reply with a TIMEOUT error.</summary>
     CannotReach,
 }
 
 /// <summary>
-/// One read: collects digests, finds out whose data is needed, and holds the reply back until enough complete
-/// replicas hold what the reply shows, so that quorum reads never go backwards.
+/// The state machine of one quorum read. It collects digests, decides which replicas must send their rows, and delays
+/// the reply until enough in-sync replicas have the row that it returns, so that quorum reads never go back to an older
+/// version.
 /// <code>
-///  Waiting ──(required complete answers)──► Agreed
-///     └──► FetchData ──► Merge ──Merged()──► Repair ──► Repaired          any but the ends ──► CannotReach
+///  Waiting ──(enough in-sync answers)──► Agreed
+///     └──► FetchData ──► Merge ──Merged()──► Repair ──► Repaired          any non-final state ──► CannotReach
 /// </code>
 /// </summary>
 /// <remarks>
-/// Incomplete replicas are not counted, because their misses mean "unknown"; what they do hold is merged. A read that
-/// requires one replica takes the first complete answer as it is: it promises nothing about the others and never
-/// repairs. Answers that come while data is fetched do not widen the question, they only step in for replicas that
-/// fail. End decisions stay; everything late or twice is ignored.
+/// A replica that is catching up does not count toward the level, because a row that it lacks may still exist, but any
+/// row that it returns is merged. A read that requires one replica uses the first in-sync answer as is, and never
+/// repairs other replicas. Answers that arrive while rows are being fetched cause no further fetches; they only
+/// substitute for replicas that fail. A final decision never changes, and duplicate answers and answers after it are
+/// ignored.
 /// </remarks>
 public sealed class QuorumRead
 {
@@ -48,15 +50,20 @@ public sealed class QuorumRead
 
     public ReadDecision Decision { get; private set; }
 
-    /// <summary>After <see cref="ReadDecision.Agreed"/>: whose row to use; the local one when it agrees.</summary>
+    /// <summary>
+    /// The replica whose row to use after <see cref="ReadDecision.Agreed"/>. The local replica is preferred.
+    /// </summary>
     public int DataReplica { get; private set; }
 
-    /// <summary>Greatest version that any answer reported, absent rows aside.</summary>
+    /// <summary>The greatest version that any replica reported.</summary>
     public Version MaxVersion { get; private set; }
 
     public int Required => _rule.Required;
 
-    /// <summary>Complete replicas that answered, or, once rows were merged, that hold the merged row: for the text of a TIMEOUT.</summary>
+    /// <summary>
+    /// The number of in-sync replicas that have answered or, after the merge, that have the merged row. It is reported
+    /// in TIMEOUT errors.
+    /// </summary>
     public int Answered => IsMerged ? _holdsMerged.And(_complete).Count : _answered.Or(_late).And(_complete).Count;
 
     /// <summary>Replicas that cannot count for this read: they failed, or answered while catching up.</summary>
@@ -67,7 +74,9 @@ public sealed class QuorumRead
     private bool IsEnded => Decision is ReadDecision.Agreed or ReadDecision.Repaired or ReadDecision.CannotReach;
 
     /// <param name="replicas">Length of the preference list.</param>
-    /// <param name="rule">Which complete replicas have to answer. Answers of others are not to be asked for.</param>
+    /// <param name="rule">
+    /// The in-sync replicas that must answer. The caller should not query replicas outside the rule.
+    /// </param>
     /// <param name="localIndex">The coordinator's own index, preferred for data; -1 when it is not a replica.</param>
     public void Begin(int replicas, in QuorumRule rule, int localIndex = -1)
     {
@@ -83,14 +92,15 @@ public sealed class QuorumRead
     }
 
     /// <summary>
-    /// A replica's answer; again, with data, when it was asked for data. True: the answer was taken, and the caller
-    /// keeps the row that came with it for the merge or the reply; false: late or twice, to be dropped.
+    /// Records a replica's answer. A replica answers a second time if it was asked for its row. Returns true if the
+    /// answer was accepted, in which case the caller must keep any row that came with it for the merge or the reply.
+    /// Returns false for a late or duplicate answer.
     /// </summary>
     /// <param name="replica">Index in the preference list.</param>
     /// <param name="digest">The row's digest, 0 when absent.</param>
     /// <param name="max">The row's greatest version.</param>
-    /// <param name="complete">The replica's partition is complete.</param>
-    /// <param name="hasData">The row itself came with the answer.</param>
+    /// <param name="complete">Whether the replica is in sync.</param>
+    /// <param name="hasData">Whether the answer includes the row, and not only its digest.</param>
     public bool Answer(int replica, ulong digest, Version max, bool complete, bool hasData)
     {
         if (IsEnded || !_all.Contains(replica) || _late.Contains(replica))
@@ -112,7 +122,10 @@ public sealed class QuorumRead
         return true;
     }
 
-    /// <summary>No (further) answer is to be expected from a replica: its link is down, it refused, or it cannot read.</summary>
+    /// <summary>
+    /// Records that a replica will send no further answer, because its link is down, it refused, or it cannot read the
+    /// row.
+    /// </summary>
     public void Fail(int replica)
     {
         if (IsEnded || !_all.Contains(replica))
@@ -126,7 +139,7 @@ public sealed class QuorumRead
         Decide();
     }
 
-    /// <summary>The replicas to ask for their rows now; each is given once.</summary>
+    /// <summary>Returns the replicas to ask for their rows now. Each replica is returned only once.</summary>
     public ReplicaSet TakeDataNeeded()
     {
         if (Decision != ReadDecision.FetchData)
@@ -136,7 +149,9 @@ public sealed class QuorumRead
         return needed;
     }
 
-    /// <summary>The caller has merged every row that arrived; the merged row's digest says who is behind.</summary>
+    /// <summary>
+    /// Records the digest of the row that the caller merged from all answers. Replicas with another digest need repair.
+    /// </summary>
     public void Merged(ulong digest)
     {
         Check.That(Decision == ReadDecision.Merge);
@@ -145,7 +160,10 @@ public sealed class QuorumRead
         Decide();
     }
 
-    /// <summary>The replicas to send the merged row to, complete or not; each is given once, also after <see cref="ReadDecision.Repaired"/>.</summary>
+    /// <summary>
+    /// Returns the replicas to send the merged row to, whether or not they are in sync. Each replica is returned only
+    /// once. This may also be called after <see cref="ReadDecision.Repaired"/>.
+    /// </summary>
     public ReplicaSet TakeRepairsNeeded()
     {
         if (Decision is not (ReadDecision.Repair or ReadDecision.Repaired))
@@ -155,7 +173,7 @@ public sealed class QuorumRead
         return needed;
     }
 
-    /// <summary>A replica has the merged row durably.</summary>
+    /// <summary>Records that a replica has stored the merged row durably.</summary>
     public void RepairAcknowledged(int replica, bool complete)
     {
         if (Decision != ReadDecision.Repair || !_repairsSent.Contains(replica))
@@ -215,7 +233,8 @@ public sealed class QuorumRead
     }
 
     /// <summary>
-    /// The answers that decide. With one required it is the preferred complete answer. Otherwise all count, except misses of incomplete replicas, which say nothing.
+    /// Returns the replicas whose answers determine the result. If only one answer is required, this is the preferred
+    /// in-sync replica. Otherwise all answers are used, except "not found" from a replica that is catching up.
     /// </summary>
     private ReplicaSet Relevant()
     {
@@ -234,7 +253,9 @@ public sealed class QuorumRead
         return relevant;
     }
 
-    /// <summary>One replica for every digest whose row is not here yet. Absent rows (digest 0) need no data.</summary>
+    /// <summary>
+    /// Returns one replica for each digest whose row has not arrived yet. Absent rows (digest 0) need no data.
+    /// </summary>
     public ReplicaSet DataNeeded()
     {
         ReplicaSet relevant = Relevant(), needed = ReplicaSet.Empty, seen = ReplicaSet.Empty;

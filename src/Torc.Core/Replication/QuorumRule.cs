@@ -3,18 +3,19 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Replication;
 
 /// <summary>
-/// Which replicas have to answer a read or hold a write before a level is met: so many of a set, for each of some sets. Most levels name one set;
-/// EACH_QUORUM one for every data centre. A value without references: making one costs no memory.
+/// Describes which replicas must answer a read or store a write to meet a consistency level. A rule is a list of
+/// clauses, each of which requires a number of replicas from a set. Most levels have one clause, and EACH_QUORUM has
+/// one per data center. The clauses are stored inline, so creating a rule does not allocate.
 /// </summary>
 public struct QuorumRule
 {
-    /// <summary>No more sets than replicas.</summary>
+    /// <summary>A rule never needs more clauses than there are replicas.</summary>
     public const int ClausesMax = ReplicaSet.ReplicasMax;
 
     private Clauses _clauses;
     private int _count;
 
-    /// <summary>So many of one set.</summary>
+    /// <summary>Creates a rule that requires the given number of replicas from one set.</summary>
     public static QuorumRule Of(ReplicaSet set, int required)
     {
         QuorumRule rule = default;
@@ -22,7 +23,10 @@ public struct QuorumRule
         return rule;
     }
 
-    /// <summary>Adds: so many of this set too. More than the set has: never met. What is asked for already is not asked for twice.</summary>
+    /// <summary>
+    /// Adds a clause, unless an identical clause exists. A clause that requires more replicas than its set contains can
+    /// never be met.
+    /// </summary>
     public void Require(ReplicaSet set, int required)
     {
         for (int i = 0; i < _count; i++)
@@ -46,7 +50,7 @@ public struct QuorumRule
         }
     }
 
-    /// <summary>Answers needed in all.</summary>
+    /// <summary>The total number of answers that the clauses require.</summary>
     public readonly int Required
     {
         get
@@ -68,7 +72,9 @@ public struct QuorumRule
         return true;
     }
 
-    /// <summary>The first set with too few of these replicas, and how many it needs. Empty if there is none.</summary>
+    /// <summary>
+    /// Returns the first clause that the given replicas do not satisfy, or an empty set if they satisfy all clauses.
+    /// </summary>
     public readonly (ReplicaSet Set, int Required) FirstUnmetBy(ReplicaSet replicas)
     {
         for (int i = 0; i < _count; i++)
@@ -79,7 +85,10 @@ public struct QuorumRule
         return (ReplicaSet.Empty, 0);
     }
 
-    /// <summary>Replicas of the sets of which more are needed than there are in <paramref name="having"/>, without those.</summary>
+    /// <summary>
+    /// Returns the replicas that could still help: the members of unsatisfied clauses that are not in
+    /// <paramref name="having"/>.
+    /// </summary>
     public readonly ReplicaSet Lacking(ReplicaSet having)
     {
         ReplicaSet lacking = ReplicaSet.Empty;

@@ -4,25 +4,30 @@ public enum WriteDecision
 {
     Waiting,
 
-    /// <summary>Enough complete replicas hold the write and none says that it was outranked.</summary>
+    /// <summary>Enough in-sync replicas have stored the write, and none reported it as superseded.</summary>
     Acknowledged,
 
-    /// <summary>A replica already held something above the write: stamp above <see cref="QuorumWrite.Winner"/> and send again.</summary>
+    /// <summary>
+    /// A replica already had a newer version. Retry with a timestamp above <see cref="QuorumWrite.Winner"/>.
+    /// </summary>
     Superseded,
 
-    /// <summary>So many replicas failed or are incomplete that the rest cannot reach the required number: TIMEOUT.</summary>
+    /// <summary>
+    /// Too many replicas have failed or are catching up for the level to be met. Reply with a TIMEOUT error.
+    /// </summary>
     CannotReach,
 }
 
 /// <summary>
-/// Counts the acknowledgements of one write. The coordinator's own replica is acknowledged like any other, when its
-/// record is appended. A decision once taken stays; later answers only raise the counts, so a late acknowledgement
-/// can neither undo nor repeat a reply.
+/// Counts the acknowledgments of one write. The coordinator's own replica acknowledges like any other, once its record
+/// is appended. A decision is final and later answers only raise the counts, so a late acknowledgment can neither undo
+/// nor repeat a reply.
 /// </summary>
 /// <remarks>
-/// Incomplete replicas store the write but do not count: one of them may have lost what a quorum must remember.
-/// Superseded is decided at the first such answer, because waiting for more could only find a higher winner, and
-/// the next attempt finds that too. Hints count only when the caller says so with <see cref="AwaitHint"/>.
+/// Replicas that are catching up store the write but do not count, because they may have lost a newer version that the
+/// quorum must detect. The first answer that reports a newer version decides Superseded, because further answers could
+/// only reveal a still higher version, which the next attempt finds anyway. A hint (a write that a fallback node stores
+/// for an unavailable replica) counts only if the caller registers it with <see cref="AwaitHint"/>.
 /// </remarks>
 public sealed class QuorumWrite
 {
@@ -34,25 +39,27 @@ public sealed class QuorumWrite
     /// <summary>Greatest version that any answer reported.</summary>
     public Version Winner { get; private set; }
 
-    /// <summary>Complete replicas that hold the write, or for which a fallback holds it: the number for the text of a TIMEOUT.</summary>
+    /// <summary>
+    /// The number of replicas that count, either directly or through a hint. It is reported in TIMEOUT errors.
+    /// </summary>
     public int Acknowledged => _counted.Or(Hinted).Count;
 
     public int Required => _rule.Required;
 
-    /// <summary>Replicas that hold the write, complete or not.</summary>
+    /// <summary>The replicas that have stored the write, whether or not they are in sync.</summary>
     public ReplicaSet Stored { get; private set; }
 
-    /// <summary>Complete replicas that hold the write.</summary>
+    /// <summary>The in-sync replicas that have stored the write.</summary>
     public ReplicaSet Counted => _counted;
 
-    /// <summary>Replicas that count because a fallback keeps the write for them, beyond those that hold it themselves.</summary>
+    /// <summary>The replicas that count because a fallback node has stored a hint for them.</summary>
     public ReplicaSet Hinted { get; private set; }
 
     /// <summary>Replicas that neither answered nor failed.</summary>
     public ReplicaSet Outstanding => _all.Except(_answered).Except(_failed);
 
     /// <param name="replicas">Length of the preference list.</param>
-    /// <param name="rule">What has to hold the write.</param>
+    /// <param name="rule">The replicas that must store the write.</param>
     public void Begin(int replicas, in QuorumRule rule)
     {
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
@@ -63,11 +70,16 @@ public sealed class QuorumWrite
         Decision = WriteDecision.Waiting;
     }
 
-    /// <summary>A replica has the write durably. The first answer of a replica counts, also after <see cref="Fail"/>.</summary>
+    /// <summary>
+    /// Records that a replica has merged the write durably. Only a replica's first answer counts, and it counts even
+    /// after <see cref="Fail"/>.
+    /// </summary>
     /// <param name="replica">Index in the preference list.</param>
-    /// <param name="reflected">The merged row shows the write; false: something above it was there.</param>
+    /// <param name="reflected">
+    /// Whether the merged row reflects the write. It does not if the replica had a newer version.
+    /// </param>
     /// <param name="winner">Greatest version of the merged row.</param>
-    /// <param name="complete">The replica's partition is complete.</param>
+    /// <param name="complete">Whether the replica is in sync.</param>
     public void Acknowledge(int replica, bool reflected, Version winner, bool complete)
     {
         if (!_all.Contains(replica) || _answered.Contains(replica))
@@ -87,17 +99,23 @@ public sealed class QuorumWrite
         Decide();
     }
 
-    /// <summary>A fallback was asked to keep the write for a replica, and its hint counts. Call it before <see cref="Fail"/> of the replica.</summary>
+    /// <summary>
+    /// Records that a fallback node was asked to store a hint that counts for the replica. Call this before calling
+    /// <see cref="Fail"/> for the replica.
+    /// </summary>
     public void AwaitHint(int replica)
     {
         if (_all.Contains(replica))
             _hintsAwaited = _hintsAwaited.With(replica);
     }
 
-    /// <summary>A fallback keeps the write durably for a replica, which counts once, whoever answers for it.</summary>
-    /// <param name="replica">For which.</param>
-    /// <param name="reflected">False: the fallback keeps something above it for the same replica.</param>
-    /// <param name="winner">Greatest version that the fallback keeps of the key.</param>
+    /// <summary>
+    /// Records that a fallback node has stored a hint durably. A replica counts only once, even if both it and a
+    /// fallback answer.
+    /// </summary>
+    /// <param name="replica">The index of the replica that the hint is for.</param>
+    /// <param name="reflected">False if the fallback already has a newer hint for the same key and replica.</param>
+    /// <param name="winner">The greatest version of the key on the fallback.</param>
     public void AcknowledgeHint(int replica, bool reflected, Version winner)
     {
         if (!_hintsAwaited.Contains(replica))
@@ -111,14 +129,16 @@ public sealed class QuorumWrite
         Decide();
     }
 
-    /// <summary>The fallback that was asked for a replica refused or went down.</summary>
+    /// <summary>Records that the fallback node for a replica refused the hint or went down.</summary>
     public void FailHint(int replica)
     {
         _hintsAwaited = _hintsAwaited.Without(replica);
         Decide();
     }
 
-    /// <summary>No answer is to be expected: the link is down, the replica refused, or its disk is full.</summary>
+    /// <summary>
+    /// Records that a replica will not acknowledge, because its link is down, it refused, or its disk is full.
+    /// </summary>
     public void Fail(int replica)
     {
         if (!_all.Contains(replica) || _answered.Contains(replica))

@@ -2,10 +2,13 @@ using System.Numerics;
 
 namespace Torc.Core.Replication;
 
-/// <summary>A set of replicas of one preference list, by index: a bit mask, so that counting answers costs no memory.</summary>
+/// <summary>
+/// A set of indexes into a partition's preference list (its ordered replicas). It is a bit mask, so that counting
+/// answers does not allocate.
+/// </summary>
 public readonly record struct ReplicaSet(ushort Bits)
 {
-    /// <summary>The longest preference list.</summary>
+    /// <summary>The maximum length of a preference list.</summary>
     public const int ReplicasMax = 16;
 
     public static ReplicaSet Empty => default;

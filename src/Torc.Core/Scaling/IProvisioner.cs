@@ -2,41 +2,64 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Scaling;
 
-/// <summary>Starts nodes and ends them. A call may be repeated, also at another member, and is then to do nothing twice.</summary>
+/// <summary>
+/// Starts and terminates nodes for the autoscaler. Calls must be idempotent, because a call may be repeated, even on
+/// another member.
+/// </summary>
 public interface IProvisioner
 {
-    /// <summary>One word for people.</summary>
+    /// <summary>A one-word display name.</summary>
     string Name { get; }
 
-    /// <summary>Whether it could end a node if just these others stayed. Answered at once.</summary>
+    /// <summary>
+    /// Whether the provisioner could terminate the node at the address if exactly the given nodes remained. Must not
+    /// block.
+    /// </summary>
     bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) => true;
 
-    /// <summary>Returns at once. The call is ended later, from any thread, and within a bounded time.</summary>
+    /// <summary>
+    /// Starts the call and returns immediately. The provisioner must complete the call within a bounded time, from any
+    /// thread.
+    /// </summary>
     void Begin(ProvisionerCall call);
 }
 
-/// <summary>One order for new nodes, or the giving back of some that are no members.</summary>
-/// <param name="Order">The same when an order is repeated, and of no other order of any cluster.</param>
-/// <param name="Wanted">Nodes to start, with an empty data directory and members as their seeds; 0 when some are given back.</param>
-/// <param name="GivenBack">Peer addresses of the nodes to end, with their data.</param>
+/// <summary>
+/// A request to a provisioner: either an order for new nodes, or the release of nodes that are not cluster members.
+/// </summary>
+/// <param name="Order">
+/// The order's ID. It is unique across clusters, and stays the same when the order is retried.
+/// </param>
+/// <param name="Wanted">
+/// The number of nodes to start, each with an empty data directory and the members as its seeds. It is 0 for a release.
+/// </param>
+/// <param name="GivenBack">The peer addresses of the nodes to terminate, along with their data.</param>
 /// <param name="Members">Peer addresses of all members.</param>
 public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<string> GivenBack, IReadOnlyList<string> Members)
 {
     private volatile ProvisionerOutcome? _outcome;
     private volatile bool _isRevoked;
 
-    /// <summary>Its controller may have a successor, who may order new nodes at the same addresses: it is to stop as soon as it can.</summary>
+    /// <summary>
+    /// Whether the provisioner should stop as soon as possible, because another member may have taken over autoscaling
+    /// and may order new nodes at the same addresses.
+    /// </summary>
     public bool IsRevoked => _isRevoked;
 
-    /// <summary>Null while it runs.</summary>
+    /// <summary>The result, or null while the call is running.</summary>
     public ProvisionerOutcome? Outcome => _outcome;
 
-    /// <param name="started">Peer addresses as the new nodes tell them, in the order in which they are to join.</param>
+    /// <param name="started">
+    /// The advertised peer addresses of the new nodes, in the order in which they should join.
+    /// </param>
     public void Succeed(IReadOnlyList<string> started) => _outcome = new ProvisionerOutcome(started, null);
 
     public void Fail(string why) => _outcome = new ProvisionerOutcome([], why);
 
-    /// <summary>An order runs on: it harms no member, and its nodes would end with it.</summary>
+    /// <summary>
+    /// Revokes a release. An order keeps running, because it cannot harm a member, and stopping it would also stop the
+    /// nodes that it has started.
+    /// </summary>
     public void Revoke() => _isRevoked = Wanted == 0;
 }
 

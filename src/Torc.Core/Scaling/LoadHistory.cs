@@ -1,30 +1,46 @@
 namespace Torc.Core.Scaling;
 
-/// <summary>The mean load of each node that reported throughout some time, in order of id.</summary>
-/// <param name="WasWhole">All members reported, and their copies counted.</param>
+/// <summary>
+/// The mean load during one time interval of each node that reported throughout it, ordered by node ID.
+/// </summary>
+/// <param name="WasWhole">Whether all members reported their load and were in sync.</param>
 internal sealed record LoadSlice(IReadOnlyList<KeyValuePair<ushort, NodeLoad>> Nodes, bool WasWhole)
 {
-    /// <summary>The nodes' own, each as much as it has requests. The worst of many would mostly be chance.</summary>
-    public double P99Micros => Nodes.Sum(static node => node.Value.P99Micros * node.Value.RequestsPerSecond) / Math.Max(Nodes.Sum(static node => node.Value.RequestsPerSecond), double.Epsilon);
+    /// <summary>
+    /// The mean of the nodes' p99 latencies, weighted by request rate. The maximum over many nodes would be mostly
+    /// noise.
+    /// </summary>
+    public double P99Micros =>
+        Nodes.Sum(static node => node.Value.P99Micros * node.Value.RequestsPerSecond)
+        / Math.Max(Nodes.Sum(static node => node.Value.RequestsPerSecond), double.Epsilon);
 
     public KeyValuePair<ushort, NodeLoad> Slowest => Nodes.MaxBy(static node => node.Value.P99Micros);
 
-    /// <summary>Of consecutive slices, for the nodes of the last.</summary>
+    /// <summary>Averages consecutive slices, for the nodes that appear in the last slice.</summary>
     public static LoadSlice Mean(IReadOnlyList<LoadSlice> slices) => new(
-        [.. slices[^1].Nodes.Select(node => KeyValuePair.Create(node.Key, NodeLoad.Mean([.. slices.SelectMany(static slice => slice.Nodes).Where(other => other.Key == node.Key).Select(static other => other.Value)])))],
+        [.. slices[^1].Nodes.Select(node => KeyValuePair.Create(node.Key, NodeLoad.Mean(
+            [.. slices.SelectMany(static slice => slice.Nodes)
+            .Where(other => other.Key == node.Key)
+            .Select(static other => other.Value)])))],
         slices.All(static slice => slice.WasWhole));
 }
 
 /// <summary>
-/// The load since the cluster last changed, over one cool-down at most. Every member keeps it, so that a new controller knows what the last one knew. After
-/// a change or a start it is empty, and has to fill before anything is decided: that is the cool-down, and no clock of another node is needed for it.
+/// The load since the last topology change, covering at most one autoscaling cool-down period. Every member keeps a
+/// history, so that a member that takes over autoscaling has the same data as its predecessor. The history is empty
+/// after a change or a restart, and must fill before the autoscaler acts. This implements the cool-down without relying
+/// on another node's clock.
 /// </summary>
 internal sealed class LoadHistory
 {
-    /// <summary>What holds in so many slices in a row is no accident.</summary>
+    /// <summary>
+    /// The number of consecutive slices in which a condition must hold before it is not considered noise.
+    /// </summary>
     public const int RecentSlices = 3;
 
-    /// <summary>A node that restarts makes work for the others for about so long.</summary>
+    /// <summary>
+    /// The approximate number of slices during which a restarting node causes extra load on the others.
+    /// </summary>
     private const int DisturbedSlices = 7;
 
     private const int SlicesInCoolDown = 15;
@@ -37,28 +53,31 @@ internal sealed class LoadHistory
     private int _samples;
     private bool _isWhole = true;
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The finished slices, oldest first.</summary>
     public IReadOnlyList<LoadSlice> Slices => _slices;
 
     public IReadOnlyList<LoadSlice> Recent => _slices[^RecentSlices..];
 
     public bool HasRecent => _slices.Count >= RecentSlices;
 
-    /// <summary>Whether something has held for long enough to bring nodes: recently, and for longer when a node was down or catching up.</summary>
+    /// <summary>
+    /// Whether a condition has held long enough to justify adding nodes. It must hold for longer if a node was recently
+    /// down or catching up.
+    /// </summary>
     public bool HasLasted(Func<LoadSlice, bool> holds)
     {
         int needed = _slices.TakeLast(DisturbedSlices).All(static slice => slice.WasWhole) ? RecentSlices : Math.Min(DisturbedSlices, SlicesMax);
         return _slices.Count >= needed && _slices.TakeLast(needed).All(holds);
     }
 
-    /// <summary>It covers a whole cool-down.</summary>
+    /// <summary>Whether the history covers a whole cool-down period.</summary>
     public bool IsFull => _slices.Count >= SlicesMax;
 
     private long SliceMicros => Math.Max(_coolDownMicros / SlicesInCoolDown, SliceMicrosMin);
 
     private int SlicesMax => Math.Clamp((int)(_coolDownMicros / SliceMicros), RecentSlices, SlicesInCoolDown);
 
-    /// <summary>Takes a sample. True when it ended a slice.</summary>
+    /// <summary>Adds a sample. Returns true if the sample finished a slice.</summary>
     public bool Add(IEnumerable<KeyValuePair<ushort, NodeLoad>> loads, bool isWhole, long coolDownMicros, long nowMicros)
     {
         if (coolDownMicros != _coolDownMicros)
@@ -75,7 +94,10 @@ internal sealed class LoadHistory
         }
         if (nowMicros - _openedMicros < SliceMicros)
             return false;
-        var slice = new LoadSlice([.. _open.Where(node => node.Value.Count == _samples).Select(static node => KeyValuePair.Create(node.Key, NodeLoad.Mean(node.Value)))], _isWhole);
+        var slice = new LoadSlice(
+            [.. _open.Where(node => node.Value.Count == _samples)
+            .Select(static node => KeyValuePair.Create(node.Key, NodeLoad.Mean(node.Value)))],
+            _isWhole);
         if (slice.Nodes.Count == 0)
             _slices.Clear();
         else

@@ -1,34 +1,46 @@
 namespace Torc.Core.Scaling;
 
-/// <summary>How busy and how full one node was in its last second, as it says itself.</summary>
+/// <summary>The load and resource usage that a node reports for the last second.</summary>
 public sealed record NodeLoad
 {
-    /// <summary>Processor time as a share of what the node can use. Above 1 while it takes more than its budget.</summary>
+    /// <summary>CPU time as a fraction of the node's CPU budget. It exceeds 1 while the node is over budget.</summary>
     public double Processor { get; init; }
 
-    /// <summary>Commands of its own clients that ask for data.</summary>
+    /// <summary>The rate of data commands from the clients that are connected to this node.</summary>
     public double RequestsPerSecond { get; init; }
 
-    /// <summary>Of these, from arrival to reply, without those that may block; 0 without any.</summary>
+    /// <summary>
+    /// The p99 latency of those commands from arrival to reply, excluding blocking commands. It is 0 if there were
+    /// none.
+    /// </summary>
     public long P99Micros { get; init; }
 
-    /// <summary>Resident memory of the process, and what it may take.</summary>
+    /// <summary>The resident memory of the process. <see cref="MemoryBytesMax"/> is its limit.</summary>
     public long MemoryBytes { get; init; }
 
     public long MemoryBytesMax { get; init; }
 
-    /// <summary>Its logs, and those together with the free space beside them; 0 without a disk.</summary>
+    /// <summary>
+    /// The size of the node's logs. <see cref="DiskBytesMax"/> is this size plus the free disk space. Both are 0
+    /// without a disk.
+    /// </summary>
     public long DiskBytes { get; init; }
 
     public long DiskBytesMax { get; init; }
 
-    /// <summary>The share of its memory that keys take which can be neither evicted nor left on disk. Unlike resident memory it falls when partitions move away.</summary>
+    /// <summary>
+    /// The fraction of memory used by key data that can be neither evicted nor left on disk. Unlike resident memory, it
+    /// falls when partitions move away.
+    /// </summary>
     public double MemoryFill { get; init; }
 
-    /// <summary>The share of its disk that it takes once compaction has caught up.</summary>
+    /// <summary>The fraction of the disk that the node will use once compaction has caught up.</summary>
     public double DiskFill { get; init; }
 
-    /// <summary>Of one node over time. Sizes are the last ones.</summary>
+    /// <summary>
+    /// Combines one node's samples into the mean CPU usage and request rate, the median p99 latency, and the latest
+    /// sizes.
+    /// </summary>
     public static NodeLoad Mean(IReadOnlyList<NodeLoad> loads) => loads[^1] with
     {
         Processor = loads.Average(static load => load.Processor),

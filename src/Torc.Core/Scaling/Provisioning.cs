@@ -6,18 +6,21 @@ using static Torc.Core.Scaling.ScalingWords;
 namespace Torc.Core.Scaling;
 
 /// <summary>
-/// Carries out what the controller has decided, by the <see cref="ScalingTask"/> in the map. The provisioner is called only after the voters have decided a map that allows
-/// this one call: a controller that was cut off, or has slept, must not end a node that its successor has started since.
+/// Carries out the autoscaler's current <see cref="ScalingTask"/>, which is stored in the cluster map. The provisioner
+/// is called only after the voters have committed a map that authorizes that specific call. Otherwise a controller that
+/// was partitioned or suspended could terminate a node that its successor has since started.
 /// </summary>
 internal sealed class Provisioning(IProvisioner? provisioner)
 {
     private const int AttemptsMax = 5;
     private const long RetryMicros = 5_000_000;
 
-    /// <summary>Nodes that were started and have not asked to be let in after so long are given back.</summary>
+    /// <summary>A started node that has not asked to join within this time is released.</summary>
     private const long AwaitedMicrosMax = 600_000_000;
 
-    /// <summary>Nodes that ask wait for so long for the others of their order: joining together moves less.</summary>
+    /// <summary>
+    /// How long nodes that ask to join wait for the rest of their order, because joining together moves less data.
+    /// </summary>
     private const long StragglerMicros = 30_000_000;
 
     private (uint Number, long Micros)? _proposed;
@@ -25,17 +28,23 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros;
     private string _failure = "";
 
-    /// <summary>The provisioner is left alone for a cool-down from then on.</summary>
+    /// <summary>
+    /// When provisioning last gave up. The provisioner is not called for one cool-down period after that.
+    /// </summary>
     public long? GaveUpMicros { get; private set; }
 
-    /// <summary>There is no task, or it is another member's.</summary>
+    /// <summary>Resets the local state when there is no task, or when another member is the controller.</summary>
     public void Forget()
     {
         _call?.Revoke();
         (_proposed, _call, _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros, _failure) = (null, null, null, null, null, null, "");
     }
 
-    /// <summary>An order that was given up is made again, and for no fewer nodes, since the provisioner may have started them. Where the bound forbids that, it is another order.</summary>
+    /// <summary>
+    /// Returns the map that starts an order for new nodes. An abandoned order is retried with the same ID and at least
+    /// as many nodes, because the provisioner may already have started them. If that would exceed the maximum cluster
+    /// size, a new order is started instead.
+    /// </summary>
     public ClusterMap Order(ClusterSnapshot sight, ScalingState state, int count)
     {
         if (state.Wanted > state.Policy.NodesMax - sight.Map.Nodes.Count)
@@ -57,7 +66,9 @@ internal sealed class Provisioning(IProvisioner? provisioner)
             case var _ when map.IsChanging:
                 return (null, "Waiting for the cluster change to finish; see 'torc progress'.");
         }
-        ScalingState next = state.Addresses.IsEmpty ? state.Idle() : state with { Task = state.Task == ScalingTask.Joining ? ScalingTask.Awaiting : ScalingTask.GivingBack };
+        ScalingState next = state.Addresses.IsEmpty
+            ? state.Idle()
+            : state with { Task = state.Task == ScalingTask.Joining ? ScalingTask.Awaiting : ScalingTask.GivingBack };
         return (ScalingSteps.Set(map, next), "The cluster change has finished.");
     }
 
@@ -92,7 +103,9 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         if (_proposed is var (number, proposedMicros) && number == state.Calls)
         {
             (_proposed, _failedMicros) = (null, null);
-            if (isOrder || now - proposedMicros < ScalingController.SucceededAfterMicros) // Who has slept for longer may not know of a successor yet, and asks the voters again.
+            // After a longer delay, another controller may have taken over unnoticed, so a release must be authorized
+            // by the voters again.
+            if (isOrder || now - proposedMicros < ScalingController.SucceededAfterMicros)
                 provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", isOrder ? state.Wanted : 0, givenBack, members));
         }
         if (_call is not null)
@@ -106,7 +119,8 @@ internal sealed class Provisioning(IProvisioner? provisioner)
                     ? Filled(state, outcome.Started)
                     : state.Idle().Noting(sight.Now.WallMs, $"Released {named}.")), asks);
             _failure = $" The provisioner failed: {failure}";
-            if (state.Attempts >= AttemptsMax && outcome.Started.Intersect(members).Any()) // Under this number it would name them for ever.
+            // With the same order ID, the provisioner would keep returning these existing members, so close the order.
+            if (state.Attempts >= AttemptsMax && outcome.Started.Intersect(members).Any())
                 return GiveUp(sight, Closed(state), gaveUp);
             (_call, _failedMicros) = (null, now);
         }
@@ -115,7 +129,8 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         return (now - _failedMicros < RetryMicros ? null : AllowCall(sight, state), asks + _failure);
     }
 
-    private static ushort[] LetInByOperator(ClusterMap map, ScalingState state) => [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstIdOfOrder).Except(state.Added)];
+    private static ushort[] LetInByOperator(ClusterMap map, ScalingState state) =>
+        [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstIdOfOrder).Except(state.Added)];
 
     private static string? FindFault(IReadOnlyList<string> started, int wanted, string[] members) =>
         started.Count == 0 || started.Count > wanted
@@ -126,7 +141,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     private static ScalingState Filled(ScalingState state, IReadOnlyList<string> started) =>
         Closed(state).Idle() with { Task = ScalingTask.Awaiting, Addresses = [.. started.Distinct()] };
 
-    /// <summary>The next order has another number.</summary>
+    /// <summary>Closes the current order, so that the next order gets a new ID.</summary>
     private static ScalingState Closed(ScalingState state) => state with { Orders = state.Orders + 1, Wanted = 0 };
 
     private (ClusterMap? Next, string Reason) GiveUp(ClusterSnapshot sight, ScalingState state, string words)
@@ -135,7 +150,10 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         return (ScalingSteps.Set(sight.Map, state.Idle().Noting(sight.Now.WallMs, words + _failure)), words + _failure);
     }
 
-    /// <summary>Nodes join in the order in which they were named, so that the newest member is the provisioner's last.</summary>
+    /// <summary>
+    /// Waits for the started nodes and admits them. They join in the order in which the provisioner listed them, so
+    /// that the newest member is also the provisioner's last node.
+    /// </summary>
     private (ClusterMap? Next, string Reason) Await(ClusterSnapshot sight, ScalingState state)
     {
         ClusterMap map = sight.Map;
@@ -143,7 +161,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         (_call, _failure) = (null, "");
         _awaitsSinceMicros ??= now;
         NodeInfo[] letIn = [.. map.Nodes.Where(node => state.Addresses.Contains(node.PeerAddress))];
-        if (letIn.Length > 0) // by the operator
+        if (letIn.Length > 0) // The operator has already added them.
         {
             ScalingState rest = Joined(state, letIn);
             ClusterMap next = ScalingSteps.Set(map, rest.Addresses.IsEmpty ? rest.Idle() : rest);
@@ -151,7 +169,9 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         }
         if (map.IsChanging)
             return (null, "Waiting for the operator's change to finish.");
-        NodeInfo[] asking = [.. state.Addresses.Select(address => sight.Candidates.FirstOrDefault(node => node.PeerAddress == address)).TakeWhile(static node => node is not null)!];
+        NodeInfo[] asking = [.. state.Addresses
+            .Select(address => sight.Candidates.FirstOrDefault(node => node.PeerAddress == address))
+            .TakeWhile(static node => node is not null)!];
         _askedSinceMicros = asking.Length > 0 ? _askedSinceMicros ?? now : null;
         string addresses = string.Join(", ", state.Addresses);
         if (asking.Length == state.Addresses.Length || now - _askedSinceMicros >= StragglerMicros)
@@ -170,9 +190,10 @@ internal sealed class Provisioning(IProvisioner? provisioner)
                     + "check its log, its seeds and its advertised address.");
     }
 
-    private static string Others(ClusterSnapshot sight, ScalingState state) => sight.Candidates.Select(static node => node.PeerAddress).Except(state.Addresses).FirstOrDefault() is { } other
-        ? $" {other} is asking to join: if that is the new node, make the provisioner return this address."
-        : "";
+    private static string Others(ClusterSnapshot sight, ScalingState state) =>
+        sight.Candidates.Select(static node => node.PeerAddress).Except(state.Addresses).FirstOrDefault() is { } other
+            ? $" {other} is asking to join: if that is the new node, make the provisioner return this address."
+            : "";
 
     private static ScalingState Joined(ScalingState state, NodeInfo[] nodes) => state with
     {

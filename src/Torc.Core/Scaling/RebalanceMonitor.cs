@@ -6,7 +6,7 @@ namespace Torc.Core.Scaling;
 /// </summary>
 internal sealed class RebalanceMonitor
 {
-    /// <summary>Long enough for a restart.</summary>
+    /// <summary>How long a node may be down before the rebalance is canceled. This allows for a restart.</summary>
     private const long DownMicrosMax = 60_000_000;
 
     private readonly LoadHistory _history = new();

@@ -11,10 +11,16 @@ namespace Torc.Core.Scaling;
 /// </summary>
 internal sealed class RebalanceRule
 {
-    /// <summary>Copying data is worthwhile when nodes have more than this many times the ring's peers.</summary>
+    /// <summary>
+    /// A rebalance is worthwhile when the average node shares partitions with more than this many times as many peers
+    /// as it would in a ring layout.
+    /// </summary>
     private const double PeersFactor = 1.25;
 
-    /// <summary>Planning time grows with this product, and the control plane sends no heartbeats meanwhile.</summary>
+    /// <summary>
+    /// The largest product of nodes and partitions that is rebalanced automatically. Planning time grows with the
+    /// product, and the control plane sends no heartbeats while it plans.
+    /// </summary>
     private const int NodesTimesPartitionsMax = 500_000;
 
     private (ulong Epoch, PlacementPlan Plan)? _cached;

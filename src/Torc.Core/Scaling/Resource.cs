@@ -1,8 +1,8 @@
 namespace Torc.Core.Scaling;
 
-/// <summary>Something that nodes run out of, and that a node needs less of when it holds fewer partitions.</summary>
-/// <param name="Adjective">Follows a percentage.</param>
-/// <param name="Limit">The share that nodes may use.</param>
+/// <summary>A resource (CPU, memory or disk) that a node uses less of when it stores fewer partitions.</summary>
+/// <param name="Adjective">The text that follows a percentage in messages, as in "80 % busy".</param>
+/// <param name="Limit">The fraction of the resource that a node may use.</param>
 internal sealed record Resource(string Adjective, double Limit, Func<NodeLoad, double> ShareOf)
 {
     private const double FillLimit = 0.8;
@@ -13,7 +13,7 @@ internal sealed record Resource(string Adjective, double Limit, Func<NodeLoad, d
 
     public static Resource Processor(ScalingPolicy policy) => new("busy", policy.ProcessorPercent / 100.0, static load => load.Processor);
 
-    /// <summary>In nodes that are used to the full.</summary>
+    /// <summary>Returns the cluster's total usage, where 1 is the full capacity of one node.</summary>
     public double Total(LoadSlice slice) => slice.Nodes.Sum(node => ShareOf(node.Value));
 
     public double Mean(LoadSlice slice) => Total(slice) / slice.Nodes.Count;

@@ -1,12 +1,14 @@
-// The controller: loads and the map in; the next map, calls of the provisioner and reasons in words out.
+// The autoscaling controller. From the nodes' load and the cluster map, it produces the next map, calls to the
+// provisioner (which starts and terminates nodes), and an explanation for the operator. Its states (ScalingTask) are:
 //
 //   None ──► Ordering ──► Awaiting ◄──► Joining ──► None
-//     │                      └── never came ──► Withdrawing ──► None
+//     │                      └── nodes never joined ──► Withdrawing ──► None
 //     ├────► Draining ──► GivingBack ──► None
 //     └────► Weighing or Rebalancing ──► None
 //
-// Every member runs one, and the map says whose counts. Each step is a map that the voters decide, so two that both think that they count
-// cannot both take one, and the next one goes on where the last one died. What was begun is ended in every mode.
+// Every member runs a controller, and the map names the active one. Each step is a new map that the voters commit, so
+// two controllers that both believe they are active cannot both take a step, and a successor resumes where a failed
+// controller stopped. A task that has begun is finished even if autoscaling is turned off.
 
 using Torc.Core.Changes;
 using Torc.Core.Maps;
@@ -15,22 +17,25 @@ using static Torc.Core.Scaling.ScalingWords;
 namespace Torc.Core.Scaling;
 
 /// <summary>One member as the controller's node sees it.</summary>
-/// <param name="Load">Null while it is down or has not told.</param>
-/// <param name="IsAlive">As far as anybody can find out.</param>
-/// <param name="IsWhole">All of its copies count.</param>
+/// <param name="Load">The member's load, or null if the member is down or has not reported it.</param>
+/// <param name="IsAlive">Whether the member is considered alive.</param>
+/// <param name="IsWhole">Whether all of the member's replicas are in sync.</param>
 public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, bool IsWhole, bool HasProvisioner)
 {
-    /// <summary>It is out of memory or disk space.</summary>
+    /// <summary>Whether the member is out of memory or disk space.</summary>
     public bool IsFull { get; init; }
 }
 
-/// <summary>What the controller goes by at one moment.</summary>
-/// <param name="Members">Those of the map.</param>
-/// <param name="Candidates">Nodes that ask to be let in.</param>
+/// <summary>The state of the cluster on which the controller bases one step.</summary>
+/// <param name="Members">The state of each member in the map.</param>
+/// <param name="Candidates">The nodes that are asking to join.</param>
 public sealed record ClusterSnapshot(
     ClusterMap Map, IReadOnlyList<MemberSnapshot> Members, IReadOnlyList<NodeInfo> Candidates, Instant Now)
 {
-    /// <summary>CPU usage is ignored without requests, because more nodes would not reduce background work.</summary>
+    /// <summary>
+    /// Returns the reported loads. CPU usage is ignored if there are no requests, because more nodes would not reduce
+    /// background work.
+    /// </summary>
     internal IEnumerable<KeyValuePair<ushort, NodeLoad>> Loads()
     {
         bool hasRequests = Members.Any(static member => member.Load is { RequestsPerSecond: > 0 });
@@ -39,11 +44,16 @@ public sealed record ClusterSnapshot(
     }
 }
 
-/// <param name="self">The member that runs it.</param>
-/// <param name="provisioner">Null: it moves weight, and only suggests nodes.</param>
+/// <param name="self">The ID of the member that runs this controller.</param>
+/// <param name="provisioner">
+/// The provisioner. If it is null, the controller can move data, but only suggests adding or removing nodes.
+/// </param>
 public sealed class ScalingController(ushort self, IProvisioner? provisioner)
 {
-    /// <summary>A controller that restarts, or is suspected for a moment, keeps its place.</summary>
+    /// <summary>
+    /// How long the active controller must be unavailable before another member takes over, so that a restart or a
+    /// brief suspicion does not replace it.
+    /// </summary>
     internal const long SucceededAfterMicros = 5_000_000;
 
     private readonly LoadHistory _history = new();
@@ -57,10 +67,15 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private long? _vacantSinceMicros;
     private long? _operatedMicros;
 
-    /// <summary>What it does or waits for, and why. Empty while another member is the controller.</summary>
+    /// <summary>
+    /// Explains what the controller is doing or waiting for. It is empty while another member is the controller.
+    /// </summary>
     public string Reason { get; private set; } = "";
 
-    /// <summary>To be called about twice a second, and when a new map is in use. Returns the map to propose, again and again until one is decided; or null.</summary>
+    /// <summary>
+    /// Returns the map to propose, or null. The proposal is repeated until a new map is committed. Call this about
+    /// twice a second, and whenever the map changes.
+    /// </summary>
     public ClusterMap? Step(ClusterSnapshot sight)
     {
         ScalingState state = ScalingState.Of(sight.Map);
@@ -103,7 +118,10 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
 
     private static bool IsUnwell(MemberSnapshot member) => member.Load is null || !member.IsWhole;
 
-    /// <summary>The place goes to the first member that lives and stays, of those with a provisioner if there are any.</summary>
+    /// <summary>
+    /// Whether this member should become the active controller. A vacant role goes to the first live member that is not
+    /// joining or leaving, preferring members that have a provisioner.
+    /// </summary>
     private bool TakesOver(ClusterSnapshot sight, ScalingState state)
     {
         MemberSnapshot[] able = [.. sight.Members.Where(member => member.IsAlive && sight.Map.NodeOf(member.Id)!.State == NodeState.Normal)];
@@ -139,14 +157,21 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         state = state.Noting(sight.Now.WallMs, words);
         return decision switch
         {
-            ScalingDecision.Add add => (_provisioning.Order(sight, add.StrainedPercent == 0 ? state : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count }, add.Count), words),
+            ScalingDecision.Add add => (_provisioning.Order(
+                sight,
+                add.StrainedPercent == 0
+                ? state
+                : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count },
+                add.Count), words),
             ScalingDecision.Drain drain => Drain(map, state, drain, words),
             ScalingDecision.Rebalance => (Rebalance(map, state), words),
             _ => (MoveWeight(map, state, ((ScalingDecision.MoveWeight)decision).Request), words),
         };
     }
 
-    /// <summary>The end of a sentence that says why a decision is only told; null when it is carried out.</summary>
+    /// <summary>
+    /// Returns the end of a sentence that explains why a decision is only reported, or null if it can be carried out.
+    /// </summary>
     private string? Hindrance(ClusterSnapshot sight, ScalingPolicy policy, ScalingDecision decision)
     {
         if (policy.IsPaused)
@@ -172,7 +197,11 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     {
         Placement.PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Leave(drain.Nodes));
         if (plan.First is { } first)
-            return (ScalingSteps.Into(first, state with { Task = ScalingTask.Draining, Addresses = [.. drain.Nodes.Select(node => map.NodeOf(node)!.PeerAddress)] }), words);
+            return (ScalingSteps.Into(first, state with
+            {
+                Task = ScalingTask.Draining,
+                Addresses = [.. drain.Nodes.Select(node => map.NodeOf(node)!.PeerAddress)]
+            }), words);
         _decision = new ScalingDecision.Hold($"{drain.Why} Cannot drain {Named(drain.Nodes)}: {plan.Refusal}");
         return (null, _decision.Why);
     }
@@ -184,10 +213,15 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     {
         if (ChangePlanner.Plan(map, move) is not { First: { } first, Moves.Count: > 0 })
         {
-            (_decision, _mayMoveWeight) = (null, false); // racks, or too few partitions
+            // No partition would move, because of rack constraints or because there are too few partitions.
+            (_decision, _mayMoveWeight) = (null, false);
             return null;
         }
         IEnumerable<FirstWeight> before = ((ushort[])[move.From, move.To]).Select(node => new FirstWeight(node, map.NodeOf(node)!.Weight));
-        return ScalingSteps.Into(first, state with { Task = ScalingTask.Weighing, Weights = [.. state.Weights.Concat(before).DistinctBy(static weight => weight.Node)] });
+        return ScalingSteps.Into(first, state with
+        {
+            Task = ScalingTask.Weighing,
+            Weights = [.. state.Weights.Concat(before).DistinctBy(static weight => weight.Node)]
+        });
     }
 }

@@ -2,19 +2,24 @@ using Torc.Core.Changes;
 
 namespace Torc.Core.Scaling;
 
-/// <summary>What should be done about the load.</summary>
-/// <param name="Why">Whole sentences, with the figures.</param>
+/// <summary>The action that the autoscaler has chosen for the current load.</summary>
+/// <param name="Why">The reason for the operator, in complete sentences that include the measurements.</param>
 internal abstract record ScalingDecision(string Why)
 {
-    /// <summary>What follows "Would" or "Decided to"; empty for nothing.</summary>
+    /// <summary>
+    /// The phrase that follows "Would" or "Decided to" in messages. It is empty if there is no action.
+    /// </summary>
     public abstract string Deed { get; }
 
+    /// <summary>Leaves the cluster as it is.</summary>
     public sealed record Hold(string Why) : ScalingDecision(Why)
     {
         public override string Deed => "";
     }
 
-    /// <param name="StrainedPercent">How busy the nodes are, when it is the goal for p99 that asks for more; else 0.</param>
+    /// <param name="StrainedPercent">
+    /// The mean CPU usage if the nodes are being added to meet the p99 latency goal, and otherwise 0.
+    /// </param>
     public sealed record Add(string Why, int Count, int StrainedPercent = 0) : ScalingDecision(Why)
     {
         public override string Deed => $"add {ScalingWords.Count(Count)}";

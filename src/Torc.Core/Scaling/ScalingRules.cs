@@ -1,13 +1,16 @@
-// From the load to a decision. Pure: the same map, state and history give the same decision, with the same words.
+// Turns the measured load into an autoscaling decision. The rules are pure: the same map, state and history always give
+// the same decision and explanation.
 //
-// The first that applies:
-//   out of bounds                                   add or drain up to the bound
-//   nodes are over a limit on average               add as many as bring them under it; no weight could
-//   one node is far above the others                move weight from it to the idlest
-//   one node is too full, or busy ones near p99     add one
-//   fewer nodes would have done for a cool-down     drain
+// The first rule that applies wins:
+//   the cluster size is out of bounds                 add or drain nodes to reach the bound
+//   mean usage exceeds a limit                        add enough nodes to get below it (moving weight cannot help)
+//   one node's usage is far above the mean            move placement weight from it to the least loaded node
+//   one node is too full                              add one node
+//   nodes are busy and p99 latency nears its goal     add one node
+//   fewer nodes would have sufficed for a cool-down   drain nodes
 //
-// Nothing flaps, because nodes go only when those that stay would be well under every limit that brings new ones.
+// The size does not oscillate, because nodes are drained only if the remaining nodes would stay well below every limit
+// that adds nodes.
 
 using Torc.Core.Changes;
 using Torc.Core.Maps;
@@ -17,28 +20,42 @@ namespace Torc.Core.Scaling;
 
 internal sealed class ScalingRules
 {
-    /// <summary>Nodes that stay are to be at no more than this part of a limit.</summary>
+    /// <summary>After a drain, the remaining nodes must stay below this fraction of each limit.</summary>
     internal const double StayingPart = 0.87;
 
-    /// <summary>From this part of a limit on, load may be the cause of slow answers, and is worth spreading.</summary>
+    /// <summary>
+    /// Above this fraction of a limit, load may be the cause of slow replies, and is worth spreading.
+    /// </summary>
     private const double BusyPart = 2.0 / 3;
 
-    /// <summary>Busy nodes get help from this part of the goal on: help takes a while, and clients wait for a node's sockets too, which it does not see.</summary>
+    /// <summary>
+    /// A busy cluster is scaled once its p99 latency exceeds this fraction of the goal. The margin is needed because
+    /// scaling takes time, and because a node cannot measure the time that requests wait in its sockets.
+    /// </summary>
     internal const double NearGoalPart = 2.0 / 3;
 
-    /// <summary>Nodes that stay are to be at no more than this part of that. Latency rises more slowly than load.</summary>
+    /// <summary>
+    /// After a drain, the projected latency must stay below this fraction of the latency that triggers scaling. The
+    /// margin is small because latency rises more slowly than load.
+    /// </summary>
     private const double StayingLatencyPart = 0.92;
 
-    /// <summary>A node with so many times the average is far above the others.</summary>
+    /// <summary>A node counts as far above the others if its usage is at least this multiple of the mean.</summary>
     private const double UnevenFactor = 1.15;
 
-    /// <summary>Nodes that are as busy hide how much more is asked of them: they get half as many more at least.</summary>
+    /// <summary>
+    /// At this mean usage the nodes are saturated and the real demand cannot be measured, so the cluster grows by at
+    /// least half.
+    /// </summary>
     private const double SaturatedShare = 0.95;
 
-    /// <summary>Of a node's weight in one move, and of the nodes in one drain: one in so many at most.</summary>
+    /// <summary>Limits one step to a quarter of a node's weight, or to draining a quarter of the nodes.</summary>
     private const int StepOneIn = 4;
 
-    /// <summary>Weights stay between the first one divided and multiplied by this: what no partition causes, such as clients that all use one node, no weight cures.</summary>
+    /// <summary>
+    /// A node's weight stays within this factor of its original weight, because moving partitions cannot fix an
+    /// imbalance that has another cause, such as all clients connecting to one node.
+    /// </summary>
     private const int WeightFactorMax = 2;
 
     private readonly ClusterMap _map;
@@ -49,9 +66,9 @@ internal sealed class ScalingRules
     private readonly Resource _processor;
     private readonly Resource[] _resources;
 
-    /// <param name="map">No change is under way in it.</param>
-    /// <param name="state">Of that map.</param>
-    /// <param name="history">Has recent slices.</param>
+    /// <param name="map">A cluster map without a change in progress.</param>
+    /// <param name="state">The autoscaling state in that map.</param>
+    /// <param name="history">The load history, for which <see cref="LoadHistory.HasRecent"/> must be true.</param>
     public ScalingRules(ClusterMap map, ScalingState state, LoadHistory history)
     {
         (_map, _state, _policy, _history) = (map, state, state.Policy, history);
@@ -60,10 +77,10 @@ internal sealed class ScalingRules
         _resources = [_processor, Resource.Memory, Resource.Disk];
     }
 
-    /// <summary>Members that are down now, or whose copies do not count.</summary>
+    /// <summary>The members that are down or catching up.</summary>
     public IReadOnlyList<ushort> Unwell { get; init; } = [];
 
-    /// <summary>False when a move of weight was found to move no partition.</summary>
+    /// <summary>False if an earlier attempt found that moving weight would not move any partition.</summary>
     public bool MayMoveWeight { get; init; } = true;
 
     public IProvisioner? Provisioner { get; init; }
@@ -104,7 +121,8 @@ internal sealed class ScalingRules
             if (!_history.HasLasted(slice => resource.Mean(slice) > resource.Limit))
                 continue;
             int up = _recent.Nodes.Count;
-            double expected = resource.Total(_recent) + Math.Max(0, resource.Total(slices[^1]) - resource.Total(slices[0])); // new nodes take a while
+            // Extrapolate the recent growth, because new nodes take time to start.
+            double expected = resource.Total(_recent) + Math.Max(0, resource.Total(slices[^1]) - resource.Total(slices[0]));
             int lacking = Math.Max((int)Math.Ceiling(expected / resource.Limit) - up, resource.Mean(_recent) >= SaturatedShare ? (up + 1) / 2 : 1);
             return Adding($"Nodes are {resource.Tell(resource.Mean(_recent))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
         }
@@ -130,9 +148,13 @@ internal sealed class ScalingRules
     }
 
     private static bool IsFarAbove(Resource resource, LoadSlice slice, ushort node) =>
-        slice.Nodes.Any(other => other.Key == node && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyPart, resource.Mean(slice) * UnevenFactor));
+        slice.Nodes.Any(other => other.Key == node
+            && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyPart, resource.Mean(slice) * UnevenFactor));
 
-    /// <summary>As much as brings the first of the two to the average, if load goes by weight.</summary>
+    /// <summary>
+    /// Moves weight from the busiest node to an idle node until either would reach the mean, assuming that load is
+    /// proportional to weight.
+    /// </summary>
     private ScalingDecision.MoveWeight? MoveFrom(Resource resource, LoadSlice slice)
     {
         (ushort busy, NodeLoad high) = resource.Highest(slice);
@@ -142,8 +164,10 @@ internal sealed class ScalingRules
         int excess = Math.Min(Math.Min(spare, weight / StepOneIn), (int)(weight * (1 - mean / resource.ShareOf(high))));
         foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.ShareOf(node.Value)))
         {
-            // It is not made so busy or full in any way that it would have to give the weight back.
-            double growth = _resources.Min(other => (other == resource ? mean : Math.Max(other.Limit * BusyPart, other.Mean(slice))) / Math.Max(other.ShareOf(low), double.Epsilon)) - 1;
+            // Limit the receiver's growth in every resource, so that it does not have to give the weight back later.
+            double growth = _resources.Min(other =>
+                (other == resource ? mean : Math.Max(other.Limit * BusyPart, other.Mean(slice)))
+                / Math.Max(other.ShareOf(low), double.Epsilon)) - 1;
             int room = Math.Min(FirstWeightOf(idle) * WeightFactorMax, NodeInfo.WeightMax) - WeightOf(idle);
             int amount = (int)Math.Min(Math.Min(excess, room), WeightOf(idle) * growth);
             if (amount > 0)
@@ -163,7 +187,9 @@ internal sealed class ScalingRules
         {
             (ushort node, NodeLoad load) = resource.Highest(_recent);
             if (_recent.WasWhole && _history.Recent.All(slice => resource.ShareOf(resource.Highest(slice).Value) > resource.Limit))
-                return Adding($"Node {node} is {resource.Tell(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, and no weight can be moved.", 1);
+                return Adding(
+                    $"Node {node} is {resource.Tell(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, "
+                    + "and no weight can be moved.", 1);
         }
         return null;
     }
@@ -216,7 +242,10 @@ internal sealed class ScalingRules
 
     private static bool IsAsked(LoadSlice slice) => slice.Nodes.Any(static node => node.Value.RequestsPerSecond > 0);
 
-    /// <summary>Totals count at their peak. What one node does is too unsteady for that, and counts by its mean.</summary>
+    /// <summary>
+    /// Whether the given number of nodes could carry the load. Cluster totals are judged by their peak. A single node's
+    /// load is too noisy for that, and is judged by its mean.
+    /// </summary>
     private bool WouldDo(int nodes, LoadSlice mean, LoadSlice[] windows)
     {
         double peak = windows.Max(_processor.Total);
@@ -229,9 +258,13 @@ internal sealed class ScalingRules
     }
 
     private static bool HasRoom(Resource resource, int nodes, LoadSlice slice) =>
-        resource.Total(slice) / nodes < resource.Limit * StayingPart && resource.ShareOf(resource.Highest(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
+        resource.Total(slice) / nodes < resource.Limit * StayingPart
+            && resource.ShareOf(resource.Highest(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
 
-    /// <summary>The bound counts for more than speed, and for less than room for the data.</summary>
+    /// <summary>
+    /// Drains nodes toward the maximum cluster size, even at the cost of performance, but only while the data still
+    /// fits.
+    /// </summary>
     private ScalingDecision DownToBound()
     {
         string why = $"The cluster has {Count(Nodes)}, and the upper bound is {_policy.NodesMax}.";
@@ -243,7 +276,10 @@ internal sealed class ScalingRules
             : new ScalingDecision.Hold($"{why} The data would not fit on fewer nodes.");
     }
 
-    /// <summary>The newest go first. Without a provisioner any may be suggested.</summary>
+    /// <summary>
+    /// Chooses the nodes to drain, newest first. Without a provisioner the decision is only a suggestion, so it may
+    /// name nodes that the autoscaler did not add.
+    /// </summary>
     private ScalingDecision Draining(string why, int count)
     {
         if (Unwell.Count > 0)
@@ -253,7 +289,9 @@ internal sealed class ScalingRules
         var going = new List<ushort>();
         foreach (NodeInfo node in _map.Nodes.Reverse())
         {
-            if (going.Count == count || (Provisioner is not null && !(_state.Added.Contains(node.Id) && Provisioner.CanGiveBack(node.PeerAddress, [.. staying.Where(other => other != node)]))))
+            if (going.Count == count
+                || (Provisioner is not null && !(_state.Added.Contains(node.Id)
+                && Provisioner.CanGiveBack(node.PeerAddress, [.. staying.Where(other => other != node)]))))
                 continue;
             going.Add(node.Id);
             staying.Remove(node);

@@ -3,7 +3,9 @@ using Torc.Core.Maps;
 
 namespace Torc.Core.Scaling;
 
-/// <summary>What the controller is in the middle of. Persisted and sent: the numbers are frozen.</summary>
+/// <summary>
+/// The autoscaler's task in progress. The values are persisted and sent to peers, so they must not change.
+/// </summary>
 public enum ScalingTask : byte
 {
     None = 0,
@@ -11,39 +13,53 @@ public enum ScalingTask : byte
     /// <summary>The provisioner is asked for <see cref="ScalingState.Wanted"/> nodes.</summary>
     Ordering = 1,
 
-    /// <summary>It has started nodes at <see cref="ScalingState.Addresses"/>, which have yet to ask to be let in.</summary>
+    /// <summary>
+    /// The provisioner has started nodes at <see cref="ScalingState.Addresses"/>, which have not asked to join yet.
+    /// </summary>
     Awaiting = 2,
 
-    /// <summary>Some of them join; the others are still in <see cref="ScalingState.Addresses"/>.</summary>
+    /// <summary>
+    /// Some of the started nodes are joining. The others remain in <see cref="ScalingState.Addresses"/>.
+    /// </summary>
     Joining = 3,
 
+    /// <summary>Placement weight, and with it partitions, is moving from one node to another.</summary>
     Weighing = 4,
 
-    /// <summary>The members at <see cref="ScalingState.Addresses"/> leave.</summary>
+    /// <summary>The members at <see cref="ScalingState.Addresses"/> are leaving.</summary>
     Draining = 5,
 
-    /// <summary>The provisioner is asked to end the nodes at <see cref="ScalingState.Addresses"/>, which have left.</summary>
+    /// <summary>
+    /// The provisioner is asked to terminate the nodes at <see cref="ScalingState.Addresses"/>, which have left.
+    /// </summary>
     GivingBack = 6,
 
-    /// <summary>The same for nodes that never joined. Only the provisioner has told their addresses, and a member may know itself by another.</summary>
+    /// <summary>
+    /// Like <see cref="GivingBack"/>, but for nodes that never joined. Their addresses come only from the provisioner,
+    /// so such a node could be a member that advertises a different address.
+    /// </summary>
     Withdrawing = 7,
 
-    /// <summary>Needs <see cref="ClusterLevel.Rebalancing"/>.</summary>
+    /// <summary>A rebalance is moving partitions. This requires <see cref="ClusterLevel.Rebalancing"/>.</summary>
     Rebalancing = 8,
 }
 
-/// <summary>Something that the controller or the operator did, in words.</summary>
+/// <summary>A history entry that describes an action of the autoscaler or the operator.</summary>
 public sealed record ScalingNote(long WallMs, string Text);
 
-/// <summary>The weight that a node had before the controller first changed it; <see cref="Kept"/> for one that the operator set, which stays.</summary>
+/// <summary>
+/// The weight that a node had before the autoscaler first changed it, or <see cref="Kept"/> if the operator set the
+/// weight and the autoscaler must not change it.
+/// </summary>
 public sealed record FirstWeight(ushort Node, int Weight)
 {
     public const int Kept = 0;
 }
 
 /// <summary>
-/// All that a controller has to know of those before it. It is a part of the cluster map, so the voters decide each step of it, and a change of the cluster
-/// comes in one map with the note that the controller made it.
+/// The state that an autoscaling controller needs in order to take over from its predecessor. It is part of the cluster
+/// map, so the voters commit every step, and a topology change is committed atomically with the record that the
+/// autoscaler started it.
 /// </summary>
 public sealed record ScalingState
 {
@@ -58,42 +74,57 @@ public sealed record ScalingState
 
     public ScalingTask Task { get; init; }
 
-    /// <summary>Orders that the provisioner has filled: so one that is repeated has the same number.</summary>
+    /// <summary>
+    /// The number of closed orders for new nodes. The next order's ID is derived from it, so a retried order keeps its
+    /// ID.
+    /// </summary>
     public uint Orders { get; init; }
 
-    /// <summary>Calls of the provisioner that the voters have allowed. Each is made once, by the process that proposed it.</summary>
+    /// <summary>
+    /// The number of provisioner calls that the voters have authorized. Each call is made once, by the process that
+    /// proposed it.
+    /// </summary>
     public uint Calls { get; init; }
 
-    /// <summary>Those of them for the present task.</summary>
+    /// <summary>The number of provisioner calls for the current task.</summary>
     public int Attempts { get; init; }
 
-    /// <summary>Nodes of the order that is not filled. It outlasts giving up: the provisioner may have started them.</summary>
+    /// <summary>
+    /// The number of nodes in the open order. It is kept when the autoscaler gives up, because the provisioner may have
+    /// started the nodes anyway.
+    /// </summary>
     public int Wanted { get; init; }
 
-    /// <summary>Members from this id on came after the last order was first made.</summary>
+    /// <summary>Members with this node ID or a higher one joined after the latest order was first placed.</summary>
     public ushort FirstIdOfOrder { get; init; }
 
     /// <summary>Peer addresses; see <see cref="ScalingTask"/>.</summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
 
-    /// <summary>Members that the controller added, oldest first. It drains no others.</summary>
+    /// <summary>The members that the autoscaler added, oldest first. It drains only these members.</summary>
     public ImmutableArray<ushort> Added { get; init; } = [];
 
     public ImmutableArray<FirstWeight> Weights { get; init; } = [];
 
-    /// <summary>How busy the nodes were when the goal for p99 last asked for more, and how many they were; 0 when it has not. So few do again only for less load.</summary>
+    /// <summary>
+    /// The mean CPU usage when nodes were last added to meet the p99 latency goal, or 0 if that has not happened.
+    /// <see cref="StrainedNodes"/> is the cluster size at that time. The cluster shrinks back to that size only under a
+    /// lower load.
+    /// </summary>
     public int StrainedPercent { get; init; }
 
     public int StrainedNodes { get; init; }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The recent history, oldest first.</summary>
     public ImmutableArray<ScalingNote> Notes { get; init; } = [];
 
     /// <summary>Whether the task is a topology change, so that a change in progress is not the operator's.</summary>
     internal bool OwnsChange =>
         Task is ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining or ScalingTask.Rebalancing;
 
-    /// <summary>What cannot be read counts as never used.</summary>
+    /// <summary>
+    /// Decodes the state in a map. Returns <see cref="Unused"/> if the state is missing or malformed.
+    /// </summary>
     public static ScalingState Of(ClusterMap? map) => map is { Scaling.IsEmpty: false } ? ScalingStateCodec.Read(map.Scaling.Span) ?? Unused : Unused;
 
     public ScalingState Noting(long wallMs, string text) =>

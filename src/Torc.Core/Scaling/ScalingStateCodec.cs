@@ -4,10 +4,13 @@ using System.Text;
 namespace Torc.Core.Scaling;
 
 /// <summary>
-/// The bytes of a <see cref="ScalingState"/> in the cluster map. Little-endian; a text is a 32-bit length and UTF-8, a list a count of 2 and its items.
+/// Encodes a <see cref="ScalingState"/> for the cluster map. The fields below are its properties, with their sizes in
+/// bytes. Integers are little-endian, a text is a 32-bit length followed by UTF-8, and a list is a 16-bit count
+/// followed by the items.
 /// <code>
-///  policy:  mode 1, paused 1, least nodes 2, most nodes 2, goal for p99 in ms 4, cool-down in s 4, processor percent 1
-///  then:    controller 2, task 1, orders 4, calls 4, attempts 1, wanted 2, first id of the order 2, strained percent 2, strained nodes 2
+///  policy:  Mode 1, IsPaused 1, NodesMin 2, NodesMax 2, P99GoalMs 4, CoolDownSeconds 4, ProcessorPercent 1
+///  state:   Controller 2, Task 1, Orders 4, Calls 4, Attempts 1, Wanted 2, FirstIdOfOrder 2,
+///           StrainedPercent 2, StrainedNodes 2
 ///  lists:   addresses (text), added (id 2), weights (id 2, weight 4), notes (wall clock in ms 8, text)
 /// </code>
 /// </summary>
@@ -51,7 +54,7 @@ internal static class ScalingStateCodec
         return to.Written.ToArray();
     }
 
-    /// <summary>Null for what is no state.</summary>
+    /// <summary>Decodes a state. Returns null if the bytes are malformed.</summary>
     public static ScalingState? Read(ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);

@@ -4,23 +4,37 @@ using Torc.Core.Placement;
 
 namespace Torc.Core.Scaling;
 
-/// <summary>Makes the maps that have another <see cref="ScalingState"/>. What an operator does is told to the controller in the map that does it.</summary>
+/// <summary>
+/// Builds cluster maps with an updated <see cref="ScalingState"/>. An operator's action and its effect on the
+/// autoscaler's state are committed in the same map.
+/// </summary>
 public static class ScalingSteps
 {
-    /// <summary>The next map, in which nothing else differs. It may come in the middle of a change.</summary>
+    /// <summary>
+    /// Returns the next map, which differs only in the autoscaling state. This is allowed during a topology change.
+    /// </summary>
     public static ClusterMap Set(ClusterMap map, ScalingState state) => Make(map, map.Epoch + 1, state);
 
-    /// <summary>A map that is yet to be proposed, with this state in it.</summary>
+    /// <summary>Stores the state in a map that has not been proposed yet, without changing its epoch.</summary>
     public static ClusterMap Into(ClusterMap next, ScalingState state) => Make(next, next.Epoch, state);
 
-    /// <summary>Switching off frees the weights that the operator has set, and any change forgets at which load the goal asked for more nodes.</summary>
+    /// <summary>
+    /// Returns the next map with a new policy. Turning autoscaling off unpins the weights that the operator has set.
+    /// Any policy change also clears the recorded load at which the latency goal last required more nodes.
+    /// </summary>
     public static ClusterMap SetPolicy(ClusterMap map, ScalingPolicy policy, ScalingNote note)
     {
         ScalingState state = ScalingState.Of(map).Noting(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };
-        return Set(map, policy.Mode == ScalingMode.Off ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == FirstWeight.Kept) } : state);
+        return Set(map, policy.Mode == ScalingMode.Off
+            ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == FirstWeight.Kept) }
+            : state);
     }
 
-    /// <summary>Plans an operator's change. No node joins that the provisioner may be ending, and a weight that is set while the controller is not off stays as it is.</summary>
+    /// <summary>
+    /// Plans a topology change that the operator requested. It refuses to add a node that the provisioner may be
+    /// terminating. A weight that is set while autoscaling is enabled is pinned, so that the autoscaler does not change
+    /// it.
+    /// </summary>
     public static PlacementPlan PlanOfOperator(ClusterMap map, ChangeRequest request)
     {
         ScalingState state = ScalingState.Of(map);
@@ -39,10 +53,18 @@ public static class ScalingSteps
         if (plan.First is not { Scaling.IsEmpty: false } first || request is not ChangeRequest.Weight weight)
             return plan;
         state = state with { Weights = state.Weights.RemoveAll(known => known.Node == weight.Node) };
-        return plan with { First = Into(first, state.Policy.Mode == ScalingMode.Off ? state : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) }) };
+        return plan with
+        {
+            First = Into(first, state.Policy.Mode == ScalingMode.Off
+                ? state
+                : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) })
+        };
     }
 
-    /// <summary>Ends the change under way early. If that is the controller's, it is paused, or it would begin the same again.</summary>
+    /// <summary>
+    /// Cancels the topology change in progress. If the autoscaler started the change, autoscaling is paused, because it
+    /// would otherwise start the same change again.
+    /// </summary>
     public static ClusterMap Cancel(ClusterMap map, long wallMs)
     {
         ClusterMap next = ChangeSteps.Cancel(map);

@@ -1,6 +1,6 @@
 namespace Torc.Core.Scaling;
 
-/// <summary>Figures as the controller's reasons have them.</summary>
+/// <summary>Formats numbers and node lists for the autoscaler's messages.</summary>
 internal static class ScalingWords
 {
     public static string Count(int nodes) => nodes == 1 ? "1 node" : $"{nodes} nodes";

@@ -1,5 +1,5 @@
-// An external merge sort of packed elements. Each run is already in its tree's order when it is added, and is appended
-// to a scratch file:
+// An external merge sort of the packed (serialized) elements of a collection. Each run is already sorted in the order
+// of the collection's tree when it is added, and is appended to a scratch file:
 //
 //   run: for each element: length u32 | element
 //
@@ -13,14 +13,14 @@ using Torc.Core.Cells.Trees;
 namespace Torc.Core.Spooling;
 
 /// <param name="file">A seekable stream, which several instances may share on one thread at a time.</param>
-/// <param name="layout">Elements that it does not order stay in the order in which they were added.</param>
+/// <param name="layout">Defines the sort order. Elements that compare equal stay in insertion order.</param>
 internal sealed class SortedRuns(Stream file, TreeLayout layout)
 {
     private const int BufferBytes = 8 << 10;
 
     private readonly List<(long Start, long End)> _runs = [];
 
-    /// <param name="pieces">Each has whole elements.</param>
+    /// <param name="pieces">The buffers that make up one run. No element may span two buffers.</param>
     public void Add(IEnumerable<ReadOnlyMemory<byte>> pieces)
     {
         using var run = new ByteWriter();
@@ -37,7 +37,7 @@ internal sealed class SortedRuns(Stream file, TreeLayout layout)
         _runs.Add((start, start + run.Length));
     }
 
-    /// <summary>Returns all elements in order. Each is valid until the next.</summary>
+    /// <summary>Returns all elements in order. Each buffer is valid only until the enumerator advances.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Merge()
     {
         var heads = new PriorityQueue<Cursor, Cursor>(Comparer<Cursor>.Create(Compare));

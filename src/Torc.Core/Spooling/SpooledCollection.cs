@@ -14,13 +14,13 @@ namespace Torc.Core.Spooling;
 public sealed class SpooledCollection(RowKind kind, Stream file)
 {
     private readonly SortedRuns _main = new(file, TreeLayout.MainOf(kind));
-    private readonly SortedRuns _byName = new(file, TreeLayout.SideOf(kind)); // only of a sorted set
+    private readonly SortedRuns _byName = new(file, TreeLayout.SideOf(kind)); // used only for sorted sets
     private ReadOnlyMemory<byte> _groups;
     private long _elementBytes, _lastBlock;
 
     public RowKind Kind => kind;
 
-    /// <summary>The number of elements, or of a stream's entries.</summary>
+    /// <summary>The number of elements or stream entries.</summary>
     public int Count { get; private set; }
 
     /// <summary>The ID of a stream's first entry.</summary>
@@ -32,14 +32,16 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     /// <summary>The value's header, once the collection has ended.</summary>
     public ReadOnlyMemory<byte> Header { get; private set; }
 
-    /// <summary>The bytes that follow the header.</summary>
+    /// <summary>The length of the content that follows the header.</summary>
     public long ContentLength => _elementBytes + _groups.Length;
 
-    /// <summary>Valid after <see cref="Nodes"/> has been enumerated.</summary>
+    /// <summary>The roots of the trees, which are valid after <see cref="Nodes"/> has been enumerated.</summary>
     public TreeRoots Roots { get; private set; } = new(default, default);
 
-    /// <summary>Returns false if the elements become too many, or a stream's IDs do not increase.</summary>
-    /// <param name="batch">A valid value of this kind with the next elements.</param>
+    /// <summary>
+    /// Adds a batch. Returns false if the element count would overflow, or if a stream's IDs do not increase.
+    /// </summary>
+    /// <param name="batch">The next elements, encoded as a valid value of the collection's type.</param>
     public bool TryAdd(ReadOnlyMemory<byte> batch)
     {
         int count = kind == RowKind.Stream
@@ -68,7 +70,9 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
         return true;
     }
 
-    /// <summary>Ends any collection but a stream. Returns false if it is empty or has a name twice.</summary>
+    /// <summary>
+    /// Finishes a collection other than a stream. Returns false if it is empty or has a duplicate field or member.
+    /// </summary>
     public bool TryEnd()
     {
         using var header = new ByteWriter();
@@ -87,7 +91,9 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
         _groups = rest[empty.Bytes..].ToArray();
     }
 
-    /// <summary>Reads the bytes that follow the header. Each piece is valid until the next.</summary>
+    /// <summary>
+    /// Reads the content that follows the header. Each buffer is valid only until the enumerator advances.
+    /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces() => _main.Merge().Append(_groups);
 
     public IEnumerable<byte[]> Nodes(TreeShape shape)

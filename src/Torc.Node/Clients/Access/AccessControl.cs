@@ -17,20 +17,20 @@ public enum HttpVerdict
 {
     Allowed,
 
-    /// <summary>It has to name a user and a password, or other ones.</summary>
+    /// <summary>The credentials are missing or wrong.</summary>
     Unknown,
 
-    /// <summary>The user lacks the right.</summary>
+    /// <summary>The user lacks the required permission.</summary>
     Forbidden,
 }
 
-/// <summary>Who asks over HTTP.</summary>
-/// <param name="Address">Of the client.</param>
-/// <param name="User">Null: it names none.</param>
-/// <param name="Password">Null: a certificate has proved the user.</param>
+/// <summary>The address and credentials of an HTTP client.</summary>
+/// <param name="Address">The client's address.</param>
+/// <param name="User">The user name, or null if the request has no credentials.</param>
+/// <param name="Password">The password, or null if a client certificate has authenticated the user.</param>
 public sealed record HttpCaller(string Address, string? User, byte[]? Password);
 
-/// <summary>Thread-safe.</summary>
+/// <summary>A node's users, and the authorization of HTTP requests. Thread-safe.</summary>
 public sealed class AccessControl(TorcNode node)
 {
     private sealed record Known(ClusterMap? Map, IReadOnlyList<byte[]> Passwords, EffectiveUsers Users);
@@ -39,42 +39,53 @@ public sealed class AccessControl(TorcNode node)
     private Known? _known;
     private bool _isRescued;
 
-    /// <summary>Clients need not log in.</summary>
+    /// <summary>Whether clients may run commands without logging in.</summary>
     public bool IsOpen => Users.Table.IsOpen;
 
-    /// <summary><c>acl-pubsub-default</c>: new users and selectors begin with all channels.</summary>
+    /// <summary>
+    /// Whether new users and selectors start with access to all channels (<c>acl-pubsub-default</c>).
+    /// </summary>
     public bool NewHaveAllChannels { get; set; }
 
-    /// <summary>Takes what was done and refused; null: nobody does. Set before the first session, and called from any thread.</summary>
+    /// <summary>
+    /// Receives audit records, or is null if auditing is off. It is set before the first session, and called from any
+    /// thread.
+    /// </summary>
     public Action<AuditRecord>? Audit { get; set; }
 
-    /// <summary>Gives so many random bytes for <c>ACL GENPASS</c>. A simulation sets its own.</summary>
+    /// <summary>
+    /// Generates the given number of random bytes for <c>ACL GENPASS</c>. The simulator replaces it with a
+    /// deterministic source.
+    /// </summary>
     public Func<int, byte[]> RandomBytes { get; set; } = RandomNumberGenerator.GetBytes;
 
     public DenialLog Denials { get; } = new();
 
     public LimitedUsers Limited { get; } = new(node);
 
-    /// <summary>The cluster has users, and they are not those of this node's file.</summary>
+    /// <summary>Whether the cluster map defines users that differ from this node's ACL file.</summary>
     public bool IsFileOverridden => File is not null && !_isRescued && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
 
-    /// <summary>The rules give <c>default</c> passwords of its own, or none at all: <c>requirepass</c> does not count.</summary>
+    /// <summary>
+    /// Whether <c>requirepass</c> is ignored, because the ACL rules of <c>default</c> do not say <c>nopass</c>.
+    /// </summary>
     public bool IsPasswordOverridden => !Users.ByRules.Default.NeedsNoPassword;
 
-    /// <summary>The node's ACL file is in effect and lets clients in without a password.</summary>
+    /// <summary>Whether the node's ACL file is in effect and admits clients without a password.</summary>
     public bool IsOpenByFile => File is not null && !Users.AreFromCluster && IsOpen;
 
     private UserTable OnlyDefault => new([User.Default(node.Commands)]);
 
     internal IUserFile? File { get; private set; }
 
-    /// <summary>The same object for as long as nothing about users changes.</summary>
+    /// <summary>The users in effect. The same instance is returned until the users change.</summary>
     internal EffectiveUsers Users
     {
         get
         {
             Known? known = Volatile.Read(ref _known);
-            ClusterMap? map = node.View.Map ?? node.Identity.Map; // a fenced node keeps its users after a restart
+            // A node that was removed from the cluster keeps its saved users after a restart.
+            ClusterMap? map = node.View.Map ?? node.Identity.Map;
             IReadOnlyList<byte[]> passwords = node.Host.Passwords;
             if (known is not null && known.Map == map && known.Passwords == passwords)
                 return known.Users;
@@ -84,7 +95,9 @@ public sealed class AccessControl(TorcNode node)
         }
     }
 
-    /// <summary>Reads the node's file of users, before the first session. Returns what is wrong with it, or null.</summary>
+    /// <summary>
+    /// Loads the node's ACL file, before the first session. Returns an error message, or null on success.
+    /// </summary>
     public string? UseFile(IUserFile file)
     {
         File = file;
@@ -95,18 +108,22 @@ public sealed class AccessControl(TorcNode node)
         return content is { DefinesNoUser: true, IsBlank: false } && IsOpenByFile ? RuleText.NoUser(file.Name) : null;
     }
 
-    /// <summary>Before the first session: the node knows only <c>default</c>, with all rights and its <c>requirepass</c>. Changes of users still change the cluster's, and leave that password out.</summary>
+    /// <summary>
+    /// Enables rescue mode for a locked-out operator, before the first session. The node then has only the
+    /// <c>default</c> user, with all permissions and the node's <c>requirepass</c>. ACL commands still modify the
+    /// cluster's users, without storing that password in them.
+    /// </summary>
     public void Rescue()
     {
         _isRescued = true;
         Volatile.Write(ref _known, null);
     }
 
-    /// <summary>Judges a request over HTTP as the command that tells the same.</summary>
-    /// <param name="caller">Who asks.</param>
-    /// <param name="command">Such as <c>cluster|slots</c>.</param>
-    /// <param name="heedsPassword">False: <c>requirepass</c> alone asks nobody to log in.</param>
-    /// <param name="now">For the logs.</param>
+    /// <summary>Authorizes an HTTP request like the command that returns the same information.</summary>
+    /// <param name="caller">The client and its credentials.</param>
+    /// <param name="command">The ACL name of the equivalent command, such as <c>cluster|slots</c>.</param>
+    /// <param name="heedsPassword">If false, <c>requirepass</c> alone does not make a login necessary.</param>
+    /// <param name="now">The current time, for the ACL log and the audit log.</param>
     public HttpVerdict Authorize(HttpCaller caller, string command, bool heedsPassword, Instant now)
     {
         EffectiveUsers users = Users;
@@ -124,7 +141,7 @@ public sealed class AccessControl(TorcNode node)
         return HttpVerdict.Forbidden;
     }
 
-    /// <summary>The keys that a caller of an HTTP route with the rights of INFO may read.</summary>
+    /// <summary>Returns the key permissions of the caller of an HTTP route that is authorized like INFO.</summary>
     public KeyReader ReaderFor(HttpCaller caller, Instant now)
     {
         EffectiveUsers users = Users;
@@ -136,13 +153,19 @@ public sealed class AccessControl(TorcNode node)
     /// <summary>Whether anybody can log in as this user, with any password.</summary>
     public bool NeedsNoPassword(string user) => Users.Table.Find(Names.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
 
-    /// <summary>The password of a user who is not there is hashed too: the time does not tell which names exist.</summary>
+    /// <summary>
+    /// Checks a password. It is hashed even if the user does not exist, so that timing does not reveal valid user
+    /// names.
+    /// </summary>
     internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
 
     /// <summary>The value of <see cref="Users"/> while this node uses the given map.</summary>
     internal EffectiveUsers EffectiveUnder(ClusterMap map) => Resolve(map, node.Host.Passwords, Users);
 
-    /// <summary>Who would count here under a map.</summary>
+    /// <summary>
+    /// Returns the users that a map defines for this node. Unlike <see cref="EffectiveUnder"/>, this returns the
+    /// cluster's users even in rescue mode.
+    /// </summary>
     internal EffectiveUsers By(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
 
     /// <summary>Returns the users that the ACL file defines, or null and the problem.</summary>
@@ -158,7 +181,9 @@ public sealed class AccessControl(TorcNode node)
             : new EffectiveUsers(stored, _isRescued ? OnlyDefault : _fileUsers, passwords, node.Commands);
     }
 
-    /// <summary>Returns null if the caller names no user, or fails to log in, which is logged.</summary>
+    /// <summary>
+    /// Returns the caller's user, or null if the credentials are missing or wrong. Wrong credentials are logged.
+    /// </summary>
     private User? Authenticate(EffectiveUsers users, HttpCaller caller, CommandSpec spec, Instant now)
     {
         if (caller.User is null)

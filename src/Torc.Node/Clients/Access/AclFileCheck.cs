@@ -6,7 +6,10 @@ namespace Torc.Node.Clients.Access;
 /// <summary>Validates the text of an ACL file without a running node.</summary>
 public static class AclFileCheck
 {
-    /// <summary>Returns what a node would object to, without any password, or null if the text is valid.</summary>
+    /// <summary>
+    /// Returns the error that a node would report for the text, or null if the text is valid. The error never includes
+    /// a password.
+    /// </summary>
     public static string? FindProblem(string text, string name, CommandTable commands)
     {
         byte[] file = Encoding.UTF8.GetBytes(text);

@@ -14,25 +14,32 @@ internal sealed class CommandRights
     private const string Everything = "+@all", Nothing = "-@all";
 
     private readonly CommandTable _table;
-    private readonly bool[] _allowed; // by the number of a spec
-    private readonly List<(int Command, byte[] First)> _firstArguments; // +select|0
+    private readonly bool[] _allowed; // indexed by CommandSpec.Number
+    private readonly List<(int Command, byte[] First)> _firstArguments; // from rules such as +select|0
     private readonly List<string> _rules;
 
     public CommandRights(CommandTable table) => (_table, _allowed, _firstArguments, _rules) = (table, new bool[table.Count], [], [Nothing]);
 
-    public CommandRights(CommandRights other) => (_table, _allowed, _firstArguments, _rules) = (other._table, [.. other._allowed], [.. other._firstArguments], [.. other._rules]);
+    public CommandRights(CommandRights other) =>
+        (_table, _allowed, _firstArguments, _rules) =
+        (other._table, [.. other._allowed], [.. other._firstArguments], [.. other._rules]);
 
-    /// <summary>In the order of Redis.</summary>
+    /// <summary>The ACL categories, in the order in which Redis lists them.</summary>
     public static IReadOnlyList<string> Categories { get; } =
         ("keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow "
             + "blocking dangerous connection transaction scripting json search timeseries bloom").Split(' ');
 
-    /// <summary>Begin with all or nothing; none that a later one overrules by name.</summary>
+    /// <summary>
+    /// The normalized rules. They start with <c>+@all</c> or <c>-@all</c>, and omit any rule that a later rule for the
+    /// same name overrides.
+    /// </summary>
     public IReadOnlyList<string> Rules => _rules;
 
     public bool AreAll => _rules is [Everything];
 
-    /// <summary>What logs a client in or out is never denied.</summary>
+    /// <summary>
+    /// Whether the command is allowed. Commands that need no login, such as AUTH and QUIT, always are.
+    /// </summary>
     public bool Allow(CommandSpec spec, CommandBuffer arguments, int from)
     {
         if (_allowed[spec.Number] || spec.Has(CommandFlags.NoAuth))
@@ -45,9 +52,12 @@ internal sealed class CommandRights
         return false;
     }
 
-    /// <summary>Applies a rule that begins with + or -. Returns what is wrong with it, or null.</summary>
-    /// <param name="rule">In any letter case.</param>
-    /// <param name="isStored">It comes from the cluster's map, where a newer version may have named a command that this one lacks.</param>
+    /// <summary>Applies a rule that begins with + or -. Returns an error message, or null on success.</summary>
+    /// <param name="rule">The rule, which is case-insensitive.</param>
+    /// <param name="isStored">
+    /// Whether the rule comes from the cluster map. Unknown commands are then accepted, because a newer Torc version
+    /// may have stored the rule.
+    /// </param>
     public string? Apply(string rule, bool isStored)
     {
         rule = string.Concat(rule.Select(static letter => char.IsAscii(letter) ? char.ToLowerInvariant(letter) : letter));

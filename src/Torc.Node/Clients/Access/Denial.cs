@@ -18,7 +18,7 @@ public enum DenialReason
     Auth,
 }
 
-/// <summary>Where a command was given.</summary>
+/// <summary>The context in which a command was issued.</summary>
 internal enum CommandOrigin
 {
     TopLevel,
@@ -30,18 +30,18 @@ internal enum CommandOrigin
 /// <summary>
 /// The reason why a user may not run a command, with the matching Redis error. <see cref="DenialLog"/> records it.
 /// </summary>
-/// <param name="Reason">None: the user may.</param>
-/// <param name="Place">Of the key or channel among the arguments.</param>
+/// <param name="Reason">The check that failed, or None if the command is allowed.</param>
+/// <param name="Place">The index of the denied key or channel among the arguments.</param>
 internal readonly record struct Denial(DenialReason Reason, int Place = 0)
 {
     public bool IsNone => Reason == DenialReason.None;
 
-    /// <summary>As ACL LOG and the audit name the reason.</summary>
+    /// <summary>The name of the reason in ACL LOG and the audit log.</summary>
     public string Word => Reason.ToString().ToLowerInvariant();
 
     public bool IsFurtherThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && Place > other.Place);
 
-    /// <summary>The command, key or channel.</summary>
+    /// <summary>Returns the command name, key or channel that was denied.</summary>
     public ReadOnlySpan<byte> ObjectOf(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[Place];
 
     /// <summary>The error that Redis 7.2 and later return.</summary>
@@ -51,19 +51,22 @@ internal readonly record struct Denial(DenialReason Reason, int Place = 0)
             ? $"User {Login.Truncate(Names.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
             : $"No permissions to access a {Word}");
 
-    /// <summary>The reply of ACL DRYRUN, which names the key or channel. It keeps the released wording.</summary>
+    /// <summary>
+    /// Returns the reply of ACL DRYRUN, which names the key or channel. The wording stays as in earlier Torc releases.
+    /// </summary>
     public string Explain(CommandSpec spec, CommandBuffer arguments) =>
         $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
         + $"the '{Names.Of(ObjectOf(spec, arguments))}' {Word}";
 
-    /// <summary>For a command that uses all keys of a prefix.</summary>
+    /// <summary>Returns the error for a command that needs access to all keys with a prefix.</summary>
     public static string PrefixError(CommandSpec spec, KeyRights needed) =>
         $"NOPERM this user has no permissions to {(needed == KeyRights.Read ? "read" : "change")} all keys of a prefix "
         + $"that the '{spec.Name}' command uses";
 
-    /// <summary>For a command between MULTI and EXEC that was allowed when it came.</summary>
+    /// <summary>The error for a command that was allowed when MULTI queued it, but is denied at EXEC.</summary>
     public string ErrorAtExec =>
-        "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to "
+        "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. "
+        + "This command is no longer allowed for the following reason: no permission to "
         + Reason switch
         {
             DenialReason.Command => "execute the command or subcommand",

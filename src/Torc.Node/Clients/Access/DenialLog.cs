@@ -3,28 +3,32 @@ using System.Collections.Immutable;
 namespace Torc.Node.Clients.Access;
 
 /// <summary>An entry of ACL LOG, which combines equal denials that occurred close together.</summary>
-internal sealed record LoggedDenial(long Id, string Reason, string Origin, string Subject, string User, string Client, long FirstWallMs, long LastWallMs, long Count);
+internal sealed record LoggedDenial(
+    long Id, string Reason, string Origin, string Subject, string User, string Client,
+    long FirstWallMs, long LastWallMs, long Count);
 
 /// <summary>A node's most recent denials, for ACL LOG, and the totals for each reason. Thread-safe.</summary>
 public sealed class DenialLog
 {
-    /// <summary>Of a key, a channel or a name.</summary>
+    /// <summary>The length at which a logged key, channel or user name is truncated.</summary>
     internal const int SubjectBytesMax = 1_024;
 
-    /// <summary>A denial joins one of so many newest entries that is no older than a minute, as in Redis.</summary>
+    /// <summary>
+    /// As in Redis, a denial is merged into an equal entry that is among the ten newest and at most a minute old.
+    /// </summary>
     private const int JoinedAmong = 10, JoinedWithinMs = 60_000;
 
     private readonly long[] _counts = new long[(int)DenialReason.Auth + 1];
     private ImmutableList<LoggedDenial> _entries = [];
     private long _nextId;
 
-    /// <summary><c>acllog-max-len</c>.</summary>
+    /// <summary>The maximum number of entries (<c>acllog-max-len</c>).</summary>
     public int LengthMax { get; set; } = 128;
 
     /// <summary>Newest first.</summary>
     internal IEnumerable<LoggedDenial> Entries => Volatile.Read(ref _entries);
 
-    /// <summary>Since the start, or CONFIG RESETSTAT.</summary>
+    /// <summary>Returns the number of denials since startup or the last CONFIG RESETSTAT.</summary>
     public long CountOf(DenialReason reason) => Interlocked.Read(ref _counts[(int)reason]);
 
     internal static string WordOf(CommandOrigin origin) => origin.ToString().ToLowerInvariant();
@@ -33,7 +37,8 @@ public sealed class DenialLog
     {
         Interlocked.Increment(ref _counts[(int)denial.Reason]);
         var entry = new LoggedDenial(
-            0, denial.Word, WordOf(origin), Names.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]), user[..Math.Min(user.Length, SubjectBytesMax)], client, now.WallMs, now.WallMs, 1);
+            0, denial.Word, WordOf(origin), Names.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]),
+            user[..Math.Min(user.Length, SubjectBytesMax)], client, now.WallMs, now.WallMs, 1);
         ImmutableInterlocked.Update(ref _entries, entries => With(entries, entry));
     }
 
@@ -44,9 +49,16 @@ public sealed class DenialLog
     private ImmutableList<LoggedDenial> With(ImmutableList<LoggedDenial> entries, LoggedDenial entry)
     {
         int alike = entries.FindIndex(0, Math.Min(entries.Count, JoinedAmong), other =>
-            (other.Reason, other.Origin, other.Subject, other.User) == (entry.Reason, entry.Origin, entry.Subject, entry.User) && entry.LastWallMs - other.LastWallMs <= JoinedWithinMs);
+            (other.Reason, other.Origin, other.Subject, other.User)
+                == (entry.Reason, entry.Origin, entry.Subject, entry.User)
+                && entry.LastWallMs - other.LastWallMs <= JoinedWithinMs);
         if (alike >= 0)
-            return entries.RemoveAt(alike).Insert(0, entries[alike] with { Client = entry.Client, LastWallMs = entry.LastWallMs, Count = entries[alike].Count + 1 });
+            return entries.RemoveAt(alike).Insert(0, entries[alike] with
+            {
+                Client = entry.Client,
+                LastWallMs = entry.LastWallMs,
+                Count = entries[alike].Count + 1
+            });
         entries = entries.Insert(0, entry with { Id = Interlocked.Increment(ref _nextId) - 1 });
         return entries.GetRange(0, Math.Min(entries.Count, LengthMax));
     }

@@ -12,10 +12,10 @@ internal sealed class EffectiveUsers
     private readonly ReadOnlyMemory<byte> _stored;
     private readonly IReadOnlyList<byte[]> _passwords;
 
-    /// <param name="stored">As the cluster's map has them; null while the node has none.</param>
-    /// <param name="ofFile">Just <c>default</c> for a node without a file.</param>
-    /// <param name="passwords">Of the node's settings.</param>
-    /// <param name="commands">Of the node.</param>
+    /// <param name="stored">The encoded users from the cluster map, or null if the node has no map yet.</param>
+    /// <param name="ofFile">The users of the node's ACL file, or only <c>default</c> if it has no file.</param>
+    /// <param name="passwords">The node's <c>requirepass</c> passwords.</param>
+    /// <param name="commands">The node's command table.</param>
     public EffectiveUsers(ReadOnlyMemory<byte>? stored, UserTable ofFile, IReadOnlyList<byte[]> passwords, CommandTable commands)
     {
         (_stored, _passwords, IsProvisional) = (stored ?? default, passwords, stored is null);
@@ -27,20 +27,24 @@ internal sealed class EffectiveUsers
 
     public UserTable Table { get; }
 
-    /// <summary>Without <c>requirepass</c>.</summary>
+    /// <summary>The users as the ACL rules define them, before <c>requirepass</c> is applied.</summary>
     public UserTable ByRules { get; }
 
     public bool AreFromCluster => !_stored.IsEmpty;
 
-    /// <summary>The node has no map yet, and its cluster may have other users.</summary>
+    /// <summary>Whether the node has no cluster map yet, so that the cluster's users may still replace these.</summary>
     public bool IsProvisional { get; }
 
     public bool FollowFrom(ReadOnlyMemory<byte>? stored, IReadOnlyList<byte[]> passwords) =>
         IsProvisional == stored is null && _passwords == passwords && _stored.Span.SequenceEqual((stored ?? default).Span);
 
-    /// <summary>What has become of a user who logged in earlier. Null: the login ends.</summary>
-    /// <param name="user">As it was then.</param>
-    /// <param name="wasProvisional">Then no password of the cluster's was asked for.</param>
+    /// <summary>
+    /// Returns the current definition of a user who logged in earlier, or null if that login is no longer valid.
+    /// </summary>
+    /// <param name="user">The user's earlier definition.</param>
+    /// <param name="wasProvisional">
+    /// Whether the login happened before the node had a map, and so was not checked against the cluster's passwords.
+    /// </param>
     public User? Follow(User user, bool wasProvisional)
     {
         if (wasProvisional && AreFromCluster)

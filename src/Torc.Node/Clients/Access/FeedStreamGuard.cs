@@ -5,8 +5,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.Access;
 
 /// <summary>
-/// Keeps clients from changing the streams of feeds. It goes by the key's name in every database, because MOVE, COPY
-/// and a queued SELECT write to another database than the connection's.
+/// Keeps clients from modifying the streams that belong to change feeds. It checks the key's name regardless of the
+/// database, because MOVE, COPY and a queued SELECT can write to a database other than the connection's.
 /// </summary>
 internal static class FeedStreamGuard
 {

@@ -6,12 +6,12 @@ namespace Torc.Node.Clients.Access;
 /// </summary>
 public interface IUserFile
 {
-    /// <summary>For messages.</summary>
+    /// <summary>The file's name, for error messages.</summary>
     string Name { get; }
 
-    /// <summary>Its bytes, or null and why it cannot be read.</summary>
+    /// <summary>Returns the file's content, or null and an error message if it cannot be read.</summary>
     byte[]? Read(out string problem);
 
-    /// <summary>Replaces it whole or not at all. Returns why it cannot, or null.</summary>
+    /// <summary>Replaces the file's content atomically. Returns an error message, or null on success.</summary>
     string? Write(byte[] bytes);
 }

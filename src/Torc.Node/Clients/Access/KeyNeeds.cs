@@ -22,25 +22,31 @@ internal enum KeyRights
 /// </summary>
 internal sealed class KeyNeeds
 {
-    private readonly KeyRights[] _ofPlaces; // the last counts for all further keys
+    private readonly KeyRights[] _ofPlaces; // the last entry also applies to all further keys
     private readonly Func<CommandBuffer, int, string>? _ofCall;
 
     private KeyNeeds(CommandSpec spec)
     {
-        _ofPlaces = [.. Enumerable.Range(0, Math.Max(spec.KeyUses.Count, 1)).Select(place => Of(string.Join(' ', KeySpecFlags.OfKey(spec, place))))];
+        _ofPlaces = [.. Enumerable.Range(0, Math.Max(spec.KeyUses.Count, 1))
+            .Select(place => Of(string.Join(' ', KeySpecFlags.OfKey(spec, place))))];
         _ofCall = spec.KeyUseOfCall;
     }
 
-    /// <summary>Null for a command without keys. Shard channels stand where keys do, and are none.</summary>
+    /// <summary>
+    /// Returns null for a command without keys. That includes sharded pub/sub commands, whose key specs describe
+    /// channels.
+    /// </summary>
     public static KeyNeeds? Of(CommandSpec spec) => spec.Keys.IsNone || spec.KeyUses is ["not_key"] ? null : new KeyNeeds(spec);
 
-    /// <param name="key">Which of the command's keys, from 0.</param>
-    /// <param name="arguments">Hold the command.</param>
-    /// <param name="from">Where it begins in them.</param>
-    public KeyRights Of(int key, CommandBuffer arguments, int from) => _ofCall is null ? _ofPlaces[Math.Min(key, _ofPlaces.Length - 1)] : Of(_ofCall(arguments, from));
+    /// <param name="key">The zero-based index of the key among the command's keys.</param>
+    /// <param name="arguments">The buffer that contains the command.</param>
+    /// <param name="from">The index of the command's name in the buffer.</param>
+    public KeyRights Of(int key, CommandBuffer arguments, int from) =>
+        _ofCall is null ? _ofPlaces[Math.Min(key, _ofPlaces.Length - 1)] : Of(_ofCall(arguments, from));
 
     private static KeyRights Of(string use) =>
-        (Has(use, "access") ? KeyRights.Read : KeyRights.None) | (Has(use, "insert") || Has(use, "update") || Has(use, "delete") ? KeyRights.Write : KeyRights.None);
+        (Has(use, "access") ? KeyRights.Read : KeyRights.None)
+            | (Has(use, "insert") || Has(use, "update") || Has(use, "delete") ? KeyRights.Write : KeyRights.None);
 
     private static bool Has(string use, string word) => use.Contains(word, StringComparison.Ordinal);
 }

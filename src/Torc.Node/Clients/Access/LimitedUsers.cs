@@ -8,7 +8,9 @@ public sealed class LimitedUsers(TorcNode node)
     private readonly ConcurrentDictionary<string, UserUsage> _byName = new(StringComparer.Ordinal);
     private UserTable? _prunedFor;
 
-    /// <summary>In the order of their names, which are percent-encoded because a name can contain any bytes.</summary>
+    /// <summary>
+    /// The users with rate limits, ordered by name. The names are percent-encoded, because they can contain any bytes.
+    /// </summary>
     public IEnumerable<(string Name, RateLimits Limits, UserUsage Usage)> All => node.Access.Users.Table.All
         .Where(static user => !user.Limits.IsNone)
         .Select(user => (Escape(user.Name), user.Limits, UsageOf(user)));

@@ -15,11 +15,14 @@ public readonly record struct Identity(string Name, ulong Birth);
 /// </summary>
 public sealed class Login
 {
-    /// <summary>Of a command in the audit.</summary>
+    /// <summary>The maximum number of arguments in an audit record.</summary>
     private const int AuditedArgumentsMax = 1_024;
 
-    /// <summary>Swapped whole, since the broker looks at it from elsewhere.</summary>
-    /// <param name="IsIn">It has logged in, or came when nobody had to.</param>
+    /// <summary>
+    /// The login state. It is immutable and replaced atomically, because the pub/sub broker reads it from other
+    /// threads.
+    /// </summary>
+    /// <param name="IsIn">Whether the client has logged in, or connected while no login was required.</param>
     private sealed record State(EffectiveUsers Users, User User, bool IsIn);
 
     private readonly Session _session;
@@ -33,26 +36,35 @@ public sealed class Login
         Reset();
     }
 
-    /// <summary>Who is in stays in when passwords change; when <c>default</c> needs none any more, all are in.</summary>
+    /// <summary>
+    /// Whether the connection may run commands. A login survives password changes, and every connection counts as
+    /// authenticated while <c>default</c> needs no password.
+    /// </summary>
     public bool IsAuthenticated { get; private set; }
 
-    /// <summary>The name of its user, for people. Any thread may look.</summary>
+    /// <summary>The user's name for display. Safe to read from any thread.</summary>
     public string UserText => Truncate(Names.Bytes(UserName));
 
     public Identity Identity => new(User.Name, User.Birth);
 
-    /// <summary>See <see cref="Names"/>.</summary>
+    /// <summary>The user's name with one character per byte (see <see cref="Names"/>).</summary>
     internal string UserName => User.Name;
 
     internal User User => Volatile.Read(ref _state).User;
 
-    /// <summary>It is in and may do all, and nobody keeps an audit: there is nothing to judge.</summary>
+    /// <summary>
+    /// Whether authorization can be skipped: the connection is internal, or its user has all permissions and auditing
+    /// is off.
+    /// </summary>
     internal bool IsUnrestricted { get; private set; }
 
     /// <summary>Null unless the connection is logged in as a user with rate limits.</summary>
     internal Throttle? Throttle { get; private set; }
 
-    /// <summary>It waits for the answer to a change of users, which it gets even if its own user goes. Any thread may look.</summary>
+    /// <summary>
+    /// Whether the connection is waiting for the reply to an ACL change, which it must receive even if the change
+    /// deletes its own user. Safe to read from any thread.
+    /// </summary>
     internal bool IsChangingUsers { get; set; }
 
     /// <summary>
@@ -61,7 +73,9 @@ public sealed class Login
     /// </summary>
     internal bool HasDisabledItself { get; set; }
 
-    /// <summary>Takes over what has changed of the users. A connection whose user is gone has no rights any more, and ends.</summary>
+    /// <summary>
+    /// Picks up ACL changes. If the connection's user was deleted, the connection loses all permissions and is closed.
+    /// </summary>
     internal void Refresh()
     {
         EffectiveUsers users = _access.Users;
@@ -72,7 +86,10 @@ public sealed class Login
         SetUser(users, user ?? new User(UserName, ulong.MaxValue, _session.Node.Commands, hasAllChannels: false), _state.IsIn);
     }
 
-    /// <summary>What has become of its user; null when the connection is to end. Any thread may ask.</summary>
+    /// <summary>
+    /// Finds the connection's user in the given snapshot. Returns null if the connection must be closed. Safe to call
+    /// from any thread.
+    /// </summary>
     internal User? Following(EffectiveUsers users)
     {
         State state = Volatile.Read(ref _state);
@@ -80,8 +97,8 @@ public sealed class Login
     }
 
     /// <summary>
-    /// Returns a function that finds the current login among other users, or null where it is no longer valid.
-    /// A later AUTH on this connection does not affect the function.
+    /// Returns a function that looks up the current login in another snapshot of the users, and yields null if the
+    /// login is not valid there. A later AUTH on this connection does not affect the function.
     /// </summary>
     internal Func<EffectiveUsers, User?> Capture()
     {
@@ -91,14 +108,16 @@ public sealed class Login
         return static users => users.Table.IsOpen ? users.Table.Default : null;
     }
 
-    /// <summary>As a new connection.</summary>
+    /// <summary>Restores the login state of a new connection.</summary>
     internal void Reset()
     {
         EffectiveUsers users = _access.Users;
         SetUser(users, users.Table.Default, users.Table.IsOpen);
     }
 
-    /// <summary>For a client whose certificate names a user. False when there is none of that name, or it is off.</summary>
+    /// <summary>
+    /// Logs in as the user that a client certificate names. Returns false if the user does not exist or is disabled.
+    /// </summary>
     public bool TryLogInAs(string name)
     {
         EffectiveUsers users = _access.Users;
@@ -108,7 +127,10 @@ public sealed class Login
         return true;
     }
 
-    /// <summary>For a connection that works for another one. False when that one's user is gone.</summary>
+    /// <summary>
+    /// Logs in an internal connection that acts on behalf of a client. Returns false if the client's user has been
+    /// deleted.
+    /// </summary>
     public bool TryActFor(Identity identity)
     {
         EffectiveUsers users = _access.Users;
@@ -129,10 +151,13 @@ public sealed class Login
         return TryActFor(identity);
     }
 
-    /// <summary>Whether there is a user of this name, on or off.</summary>
+    /// <summary>Whether a user with this name exists, even if it is disabled.</summary>
     public bool Knows(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
 
-    /// <summary>Whether its user may run a command that names no key, such as <c>info</c> or <c>slowlog|get</c>. Any thread may ask.</summary>
+    /// <summary>
+    /// Whether the user may run a command that has no keys, such as <c>info</c> or <c>slowlog|get</c>. Safe to call
+    /// from any thread.
+    /// </summary>
     public bool May(string command)
     {
         using var arguments = new CommandBuffer();
@@ -141,7 +166,7 @@ public sealed class Login
         return Following(_access.Users)?.Authorize(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
     }
 
-    /// <summary>AUTH and HELLO. After a wrong password the connection is who it was.</summary>
+    /// <summary>Logs in for AUTH and HELLO. After a wrong password, the connection keeps its previous user.</summary>
     internal bool TryLogIn(Request request, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
     {
         EffectiveUsers users = _access.Users;
@@ -153,11 +178,17 @@ public sealed class Login
         }
         var denial = new Denial(DenialReason.Auth);
         _access.Denials.Add(denial, Origin, request.Arguments[0], Names.Of(name), ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with { User = user is null ? AuditRecord.UnknownUser : Truncate(name), Reason = denial.Word });
+        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with
+        {
+            User = user is null ? AuditRecord.UnknownUser : Truncate(name),
+            Reason = denial.Word
+        });
         return false;
     }
 
-    /// <summary>Judges a command that is known and has its number of arguments. False: the error is written.</summary>
+    /// <summary>
+    /// Authorizes a known command whose arity has been checked. If it is denied, writes the error and returns false.
+    /// </summary>
     internal bool TryAdmit(Request request, bool isOfScript, ByteWriter reply)
     {
         CommandOrigin origin = isOfScript ? CommandOrigin.Lua : Origin;
@@ -177,7 +208,9 @@ public sealed class Login
         return true;
     }
 
-    /// <summary>Judges a command again that was admitted earlier: at EXEC, or when it has waited for a key. Returns the error, or null.</summary>
+    /// <summary>
+    /// Authorizes an admitted command again, at EXEC or after it has blocked on a key. Returns the error, or null.
+    /// </summary>
     internal string? Reauthorize(Request request, bool isOfExec)
     {
         Denial denial = IsUnrestricted ? default : Authorize(request, isOfExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
@@ -191,7 +224,10 @@ public sealed class Login
     internal bool MayRun(CommandSpec spec, CommandBuffer arguments) =>
         IsUnrestricted || User.Authorize(spec, arguments, 0, Feeds).IsNone;
 
-    /// <summary>Judges an admitted command that uses all keys of a prefix. False: the error is written.</summary>
+    /// <summary>
+    /// Authorizes an admitted command to access all keys with a prefix. If it is denied, writes the error and returns
+    /// false.
+    /// </summary>
     internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
     {
         if (IsUnrestricted || MayUsePrefix(request, prefix, needed))
@@ -201,7 +237,10 @@ public sealed class Login
         return false;
     }
 
-    /// <summary>A command is answered with an error. Of one with secrets only the first word is told: the rest may repeat an argument.</summary>
+    /// <summary>
+    /// Audits a command that returned an error. If the command can contain secrets, only the error code is recorded,
+    /// because the message may repeat an argument.
+    /// </summary>
     internal void OnFailed(Request request, ReadOnlySpan<byte> reply)
     {
         if (_access.Audit is not { } audit || request.Spec is not { IsAudited: true } spec || reply.StartsWith("-NOPERM"u8) || !IsAuthenticated)
@@ -212,7 +251,10 @@ public sealed class Login
 
     private FeedTable Feeds => _session.View.Map?.Feeds ?? FeedTable.None;
 
-    /// <summary>A prefix that includes the streams of a feed also reveals the keys that the feed covers.</summary>
+    /// <summary>
+    /// Checks access to a prefix. If the prefix includes a change feed's streams, the user must also be allowed to read
+    /// the keys whose changes those streams reveal.
+    /// </summary>
     private bool MayUsePrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed)
     {
         foreach (FeedDefinition feed in Feeds.All)
@@ -237,7 +279,11 @@ public sealed class Login
     private void NoteDenied(Request request, CommandOrigin origin, Denial denial, ReadOnlySpan<byte> subject)
     {
         _access.Denials.Add(denial, origin, subject, UserName, ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with { Reason = denial.Word, Subject = denial.Reason == DenialReason.Command ? null : Truncate(subject) });
+        _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with
+        {
+            Reason = denial.Word,
+            Subject = denial.Reason == DenialReason.Command ? null : Truncate(subject)
+        });
     }
 
     private void SetUser(EffectiveUsers users, User user, bool isIn)
@@ -257,7 +303,8 @@ public sealed class Login
         new(_session.Now.WallMs, UserText, _session.Address, _session.Id, DenialLog.WordOf(origin), request.Spec.Name, outcome)
         {
             Arguments = request.Spec.IsAudited
-                ? [.. ShownArguments.Of(request.Spec, request.Arguments, AuditedArgumentsMax, DenialLog.SubjectBytesMax).Select(static argument => ArgumentText.Text(argument))]
+                ? [.. ShownArguments.Of(request.Spec, request.Arguments, AuditedArgumentsMax, DenialLog.SubjectBytesMax)
+                    .Select(static argument => ArgumentText.Text(argument))]
                 : [],
         };
 

@@ -1,4 +1,4 @@
-// Authorizes a change of the cluster map against the users of the map that the change follows.
+// Authorizes a change of the cluster map against the users in the map that the change would replace.
 //
 // The node that admitted the command may have had an outdated map, for example after a pause or a network partition.
 // The voters decide a proposal only as the direct successor of the map that it was planned on, so a check that is

@@ -15,9 +15,11 @@ internal static class Names
 
     public static byte[] Bytes(string name) => Encoding.Latin1.GetBytes(name);
 
-    /// <summary>Of text that came from elsewhere than a Redis client: a certificate, an HTTP header.</summary>
+    /// <summary>
+    /// Converts Unicode text, such as a name from a certificate or an HTTP header, by way of its UTF-8 bytes.
+    /// </summary>
     public static string OfText(string text) => Of(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>It could not stand in a line of a file of users.</summary>
+    /// <summary>Whether the name contains whitespace or NUL, and so cannot be written to an ACL file.</summary>
     public static bool HasSpace(ReadOnlySpan<char> name) => name.ContainsAny(Spaces);
 }

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Torc.Node.Clients.Access;
 
-/// <summary>What a user may use per second on each node, and the ACL rules that say so. 0 means no limit.</summary>
+/// <summary>
+/// A user's limits on commands and bytes per second on each node, and their ACL rule syntax. 0 means no limit.
+/// </summary>
 public readonly record struct RateLimits(long Commands, long Bytes)
 {
     public const string CommandsName = "commands-per-second";
@@ -21,7 +23,7 @@ public readonly record struct RateLimits(long Commands, long Bytes)
     internal IEnumerable<string> Rules =>
         Named.Select(static limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Name}={limit.Value}"));
 
-    /// <param name="rule">In lower case.</param>
+    /// <param name="rule">An ACL rule in lower case.</param>
     internal static bool IsRule(string rule) => rule.Split('=', 2) is [CommandsName or BytesName, _];
 
     /// <summary>Applies a rule that <see cref="IsRule"/> accepts. An invalid value changes nothing.</summary>

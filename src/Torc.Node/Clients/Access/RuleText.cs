@@ -3,10 +3,10 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Access;
 
-/// <summary>What an ACL file defines.</summary>
+/// <summary>The parsed content of an ACL file.</summary>
 /// <param name="Users">Includes an unrestricted <c>default</c> user unless the file defines that user.</param>
 /// <param name="DefinesNoUser">The file has no <c>user</c> line.</param>
-/// <param name="IsBlank">The file has no comment either.</param>
+/// <param name="IsBlank">The file is empty or contains only whitespace.</param>
 internal sealed record UserFileContent(UserTable Users, bool DefinesNoUser, bool IsBlank);
 
 /// <summary>
@@ -21,9 +21,12 @@ internal static class RuleText
         "allkeys", "resetkeys", "allchannels", "resetchannels", "allcommands", "nocommands", "alldbs", "resetdbs",
     ];
 
-    /// <summary>Makes one rule of the words from a parenthesis that opens to one that closes. Null when none closes.</summary>
-    /// <param name="words">Arguments, or the words of a line.</param>
-    /// <param name="unclosed">The word with which such a selector begins.</param>
+    /// <summary>
+    /// Turns words into rules, joining each parenthesized selector into a single rule. Returns null if a parenthesis is
+    /// not closed.
+    /// </summary>
+    /// <param name="words">The arguments of ACL SETUSER, or the words of a line in an ACL file.</param>
+    /// <param name="unclosed">The first word of the unclosed selector, if there is one.</param>
     public static List<string>? Join(IEnumerable<string> words, out string unclosed)
     {
         var rules = new List<string>();
@@ -41,7 +44,10 @@ internal static class RuleText
         return open is null ? rules : null;
     }
 
-    /// <summary>Whether a rule may stand in a log. A word that is no rule may be a password that lacks its sign.</summary>
+    /// <summary>
+    /// Whether a rule may be logged. An unrecognized word is not safe, because it may be a password without its
+    /// <c>&gt;</c> prefix.
+    /// </summary>
     public static bool IsSafeToLog(string rule) =>
         rule.Split(' ').All(static word => word.Trim('(', ')').ToLowerInvariant() is var bare
             && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Words.Contains(bare)
@@ -49,12 +55,14 @@ internal static class RuleText
 
     public static byte[] Write(UserTable users) => Names.Bytes(string.Concat(users.All.Select(static user => user.Line + "\n")));
 
-    /// <summary>Reads a file of users. Beyond Redis it takes a byte order mark, tabs, and lines that begin with # as comments.</summary>
-    /// <param name="file">Its bytes.</param>
-    /// <param name="name">What messages call it.</param>
-    /// <param name="commands">Of the node.</param>
-    /// <param name="newHasAllChannels">See <see cref="User.With"/>.</param>
-    /// <param name="problem">Of each line that has one. It shows no password.</param>
+    /// <summary>
+    /// Parses an ACL file. Unlike Redis, it also accepts a byte order mark, tabs, and comment lines that begin with #.
+    /// </summary>
+    /// <param name="file">The file's content.</param>
+    /// <param name="name">The file's name, for error messages.</param>
+    /// <param name="commands">The node's command table.</param>
+    /// <param name="newHasAllChannels">Whether new users and selectors start with access to all channels.</param>
+    /// <param name="problem">The errors of all invalid lines. It never includes a password.</param>
     /// <returns>Null if there is a problem.</returns>
     public static UserFileContent? Read(
         ReadOnlySpan<byte> file, string name, CommandTable commands, bool newHasAllChannels, out string problem)
@@ -104,7 +112,9 @@ internal static class RuleText
         if (Join(words.Skip(2), out _) is not { } rules)
             return "Unmatched parenthesis in selector definition";
         if (new User(name, 0, commands, newHasAllChannels).With(rules, newHasAllChannels, out RuleProblem? problem) is not { } user)
-            return IsSafeToLog(problem!.Rule) ? $"Error in applying operation '{problem.Rule}': {problem.Why}" : $"Error in rule {rules.IndexOf(problem.Rule) + 1}: {problem.Why}";
+            return IsSafeToLog(problem!.Rule)
+                ? $"Error in applying operation '{problem.Rule}': {problem.Why}"
+                : $"Error in rule {rules.IndexOf(problem.Rule) + 1}: {problem.Why}";
         found.Add(name, user);
         return null;
     }

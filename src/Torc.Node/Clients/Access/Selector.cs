@@ -17,11 +17,15 @@ internal sealed class Selector
     private readonly List<(byte[] Pattern, GlobPattern Glob)> _channels = [];
     private bool _hasAllKeys, _hasAllChannels;
 
-    /// <summary>It allows nothing, but perhaps all channels (<c>acl-pubsub-default</c>).</summary>
+    /// <summary>
+    /// Creates a selector that allows no commands or keys, and either all channels or none (<c>acl-pubsub-default</c>).
+    /// </summary>
     public Selector(CommandTable table, bool hasAllChannels) => (Commands, _hasAllChannels) = (new CommandRights(table), hasAllChannels);
 
     public Selector(Selector other) =>
-        (Commands, _keys, _channels, _hasAllKeys, _hasAllChannels) = (new CommandRights(other.Commands), [.. other._keys], [.. other._channels], other._hasAllKeys, other._hasAllChannels);
+        (Commands, _keys, _channels, _hasAllKeys, _hasAllChannels) = (
+            new CommandRights(other.Commands), [.. other._keys], [.. other._channels],
+            other._hasAllKeys, other._hasAllChannels);
 
     public CommandRights Commands { get; }
 
@@ -30,15 +34,20 @@ internal sealed class Selector
     public bool ReadsAllKeys => _hasAllKeys || _keys.Exists(static key => key.Pattern is [(byte)'*'] && key.Rights.HasFlag(KeyRights.Read));
 
     public IEnumerable<string> KeyRules => _hasAllKeys ? ["~*"]
-        : _keys.Select(static key => key.Rights switch { KeyRights.Read => "%R~", KeyRights.Write => "%W~", _ => key.Pattern is [(byte)'*'] ? "%RW~" : "~" } + Names.Of(key.Pattern));
+        : _keys.Select(static key => key.Rights switch
+        {
+            KeyRights.Read => "%R~",
+            KeyRights.Write => "%W~",
+            _ => key.Pattern is [(byte)'*'] ? "%RW~" : "~"
+        } + Names.Of(key.Pattern));
 
     public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + Names.Of(channel.Pattern));
 
-    /// <summary>They make this selector out of a new one.</summary>
+    /// <summary>The rules that recreate this selector when applied to a new one.</summary>
     public IEnumerable<string> Rules => [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
 
-    /// <summary>Returns what is wrong with the rule, or null.</summary>
-    /// <param name="rule">As ACL SETUSER takes it.</param>
+    /// <summary>Applies a rule. Returns an error message, or null on success.</summary>
+    /// <param name="rule">A rule in the syntax of ACL SETUSER.</param>
     /// <param name="isStored">See <see cref="CommandRights.Apply"/>.</param>
     public string? Apply(string rule, bool isStored = false)
     {
@@ -71,10 +80,12 @@ internal sealed class Selector
         }
     }
 
-    /// <param name="spec">Of the command.</param>
-    /// <param name="arguments">Hold the command, with as many arguments as its spec asks for.</param>
-    /// <param name="from">Where it begins in them.</param>
-    /// <param name="feeds">A stream of one of these feeds also needs the right to read the feed's prefix.</param>
+    /// <param name="spec">The command's description.</param>
+    /// <param name="arguments">The buffer that contains the command, whose arity has been checked.</param>
+    /// <param name="from">The index of the command's name in the buffer.</param>
+    /// <param name="feeds">
+    /// The change feeds. Access to a feed's stream also requires read access to the feed's key prefix.
+    /// </param>
     public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from, FeedTable? feeds = null)
     {
         if (!Commands.Allow(spec, arguments, from))
@@ -100,7 +111,10 @@ internal sealed class Selector
         return default;
     }
 
-    /// <summary>A pattern of <c>PSUBSCRIBE</c> has to be one of the selector's, letter for letter: whether one pattern covers another is not asked.</summary>
+    /// <summary>
+    /// Whether the selector allows a channel or pattern. A <c>PSUBSCRIBE</c> pattern must equal one of the selector's
+    /// patterns exactly; being covered by a broader pattern is not enough.
+    /// </summary>
     public bool AllowsTopic(TopicKind kind, ReadOnlySpan<byte> name)
     {
         foreach ((byte[] pattern, GlobPattern glob) in _channels)
@@ -111,13 +125,17 @@ internal sealed class Selector
         return _hasAllChannels;
     }
 
-    /// <summary>Whether it allows every key that begins so: by a pattern that ends with a star, and has the prefix among its matches. What stands in front of the star matches a beginning of the prefix then.</summary>
+    /// <summary>
+    /// Whether the selector allows every key with the prefix. That requires a pattern that ends with a wildcard star
+    /// and matches the prefix itself, because the star then also absorbs any suffix.
+    /// </summary>
     public bool AllowsPrefix(ReadOnlySpan<byte> prefix, KeyRights needed)
     {
         foreach ((byte[] pattern, GlobPattern glob, KeyRights rights) in _keys)
         {
-            // A star that is escaped, or within brackets, takes no more than one byte.
-            if ((rights & needed) == needed && pattern is [.., (byte)'*'] and not [.., (byte)'\\', _] && !HasOpenBracket(pattern) && glob.Matches(prefix.IsEmpty ? "\0"u8 : prefix)
+            // A star that is escaped or inside brackets is a literal, and matches only one byte.
+            if ((rights & needed) == needed && pattern is [.., (byte)'*'] and not [.., (byte)'\\', _]
+                && !HasOpenBracket(pattern) && glob.Matches(prefix.IsEmpty ? "\0"u8 : prefix)
                 && (!prefix.IsEmpty || !pattern.AsSpan().ContainsAnyExcept((byte)'*')))
                 return true;
         }
@@ -170,5 +188,6 @@ internal sealed class Selector
     }
 
     private static string RedundantPatternError(string kind, string listed) =>
-        $"Adding a pattern after the * pattern (or the 'all{kind}' flag) is not valid and does not have any effect. Try 'reset{kind}' to start with an empty list of {listed}";
+        $"Adding a pattern after the * pattern (or the 'all{kind}' flag) is not valid and does not have any effect. "
+        + $"Try 'reset{kind}' to start with an empty list of {listed}";
 }

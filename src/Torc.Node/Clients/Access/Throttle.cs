@@ -1,6 +1,6 @@
 // Enforces a user's RateLimits on one connection. Connections of users without limits have no Throttle.
 //
-// - A transaction is judged once, at EXEC, and charged as a whole. If its commands were judged as they are queued, a
+// - A transaction is checked once, at EXEC, and charged as a whole. If its commands were checked as they are queued, a
 //   transaction with more commands than the limit could never run.
 // - Commands such as SELECT and AUTH are never refused, because they decide what the commands after them mean. Neither
 //   are administrative commands, so an administrator can always undo a limit.
@@ -17,7 +17,9 @@ namespace Torc.Node.Clients.Access;
 
 internal sealed class Throttle
 {
-    /// <summary>The commands over its limits that a user may send to a node before its connections pause.</summary>
+    /// <summary>
+    /// How many over-limit commands per second a user may send to a node before the user's connections pause.
+    /// </summary>
     public const int ExcessPerSecond = 200;
 
     /// <summary>A command over the limit counts once more for each multiple of this size.</summary>
@@ -41,7 +43,7 @@ internal sealed class Throttle
 
     public bool IsFor(User user) => ReferenceEquals(user, _user);
 
-    /// <summary>Returns the microseconds that the pause still lasts.</summary>
+    /// <summary>Returns the remaining length of the pause in microseconds.</summary>
     public long UpdatePause(Instant now)
     {
         if (_pausedUntilMicros <= now.MonotonicMicros)
@@ -93,7 +95,10 @@ internal sealed class Throttle
 
     public void ChargeBytes(long bytes, Instant now) => _usage.ChargeBytes(bytes, _user.Limits, now);
 
-    /// <summary>The commands that a loading node accepts, such as INFO, are what clients send to connect.</summary>
+    /// <summary>
+    /// Whether a command may be refused. Commands with the Loading flag, such as INFO, are exempt because client
+    /// libraries send them while connecting.
+    /// </summary>
     private static bool MayRefuse(Request request) => request.Kind switch
     {
         CommandKind.Session => false,

@@ -15,7 +15,7 @@ internal sealed class TokenBucket(int debtSecondsMax)
 
     private long _emptyNanos = long.MinValue;
 
-    /// <summary>The time until the balance is positive, or 0 if it is.</summary>
+    /// <summary>Returns the time until the balance is positive, or 0 if it is already positive.</summary>
     public long WaitMicros(Instant now)
     {
         long emptyMicros = Volatile.Read(ref _emptyNanos) / NanosPerMicro;

@@ -6,7 +6,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Access;
 
-/// <summary>What is wrong with a rule.</summary>
+/// <summary>An invalid ACL rule and its error message.</summary>
 internal sealed record RuleProblem(string Rule, string Why);
 
 /// <summary>
@@ -17,30 +17,35 @@ internal sealed class User
 {
     public const string DefaultName = "default";
 
-    /// <summary>Among stored rules: those that follow are of a further selector.</summary>
+    /// <summary>The marker that starts another selector in the list of stored rules.</summary>
     private const string NextSelector = "(";
 
     private readonly CommandTable _table;
     private readonly List<string> _hashes = []; // SHA-256 of each password, in hex
     private readonly List<Selector> _selectors;
     private ulong _rulesDigest;
-    private string? _payloadFlag; // shown and kept; RESTORE checks every payload anyway
+    private string? _payloadFlag; // only stored and listed, because RESTORE always validates its payload
 
-    /// <summary>Off, without a password and without rights.</summary>
-    public User(string name, ulong birth, CommandTable table, bool hasAllChannels) => (Name, Birth, _table, _selectors) = (name, birth, table, [new Selector(table, hasAllChannels)]);
+    /// <summary>Creates a disabled user without passwords or permissions.</summary>
+    public User(string name, ulong birth, CommandTable table, bool hasAllChannels) =>
+        (Name, Birth, _table, _selectors) = (name, birth, table, [new Selector(table, hasAllChannels)]);
 
     private User(User other)
     {
-        (Name, Birth, _table, IsOn, NeedsNoPassword, _payloadFlag) = (other.Name, other.Birth, other._table, other.IsOn, other.NeedsNoPassword, other._payloadFlag);
+        (Name, Birth, _table, IsOn, NeedsNoPassword, _payloadFlag) =
+            (other.Name, other.Birth, other._table, other.IsOn, other.NeedsNoPassword, other._payloadFlag);
         Limits = other.Limits;
         _hashes = [.. other._hashes];
         _selectors = [new Selector(other._selectors[0]), .. other._selectors.Skip(1)]; // only the first is ever changed
     }
 
-    /// <summary>See <see cref="Names"/>.</summary>
+    /// <summary>The user's name with one character per byte (see <see cref="Names"/>).</summary>
     public string Name { get; }
 
-    /// <summary>The epoch of the map that made it. A user who was deleted and made again is another one.</summary>
+    /// <summary>
+    /// The epoch of the cluster map in which the user was created. It distinguishes a recreated user from a deleted
+    /// user with the same name.
+    /// </summary>
     public ulong Birth { get; private init; }
 
     public bool IsOn { get; private set; }
@@ -51,30 +56,37 @@ internal sealed class User
 
     public IReadOnlyList<string> Hashes => _hashes;
 
-    /// <summary>The first is the user's own; the others were given in parentheses.</summary>
+    /// <summary>The root selector, followed by the selectors that were given in parentheses.</summary>
     public IReadOnlyList<Selector> Selectors => _selectors;
 
     public bool IsUnrestricted => _selectors[0].AllowsAll;
 
-    /// <summary>Is equal on two nodes if the user has the same rights on both.</summary>
+    /// <summary>A hash of the user's permissions, with which two nodes check that they agree on them.</summary>
     public ulong RulesDigest => _rulesDigest != 0 ? _rulesDigest : _rulesDigest = StableHash.Hash64(
         Names.Bytes(string.Join('\n', _selectors.SelectMany(static selector => selector.Rules.Prepend(NextSelector)))));
 
     public IEnumerable<string> Flags => new[] { IsOn ? "on" : "off", NeedsNoPassword ? "nopass" : null, _payloadFlag }.OfType<string>();
 
-    /// <summary>As ACL LIST shows it, and a file has it.</summary>
-    public string Line => string.Join(' ', ["user", Name, .. OwnRules, .. _selectors.Skip(1).Select(static selector => $"({string.Join(' ', selector.Rules)})")]);
+    /// <summary>The user's line in ACL LIST and in an ACL file.</summary>
+    public string Line => string.Join(' ',
+        ["user", Name, .. OwnRules,
+        .. _selectors.Skip(1).Select(static selector => $"({string.Join(' ', selector.Rules)})")]);
 
-    /// <summary>As the cluster's map has it. Unlike in a line, no pattern can be taken for the end of its selector.</summary>
+    /// <summary>
+    /// The rules as stored in the cluster map. Unlike in <see cref="Line"/>, a pattern that ends with a parenthesis
+    /// cannot be mistaken for the end of a selector.
+    /// </summary>
     public IEnumerable<string> StoredRules => OwnRules.Concat(_selectors.Skip(1).SelectMany(static selector => selector.Rules.Prepend(NextSelector)));
 
     private IEnumerable<string> OwnRules =>
         [.. Flags, .. _hashes.Select(static hash => "#" + hash), .. _selectors[0].Rules, .. Limits.Rules];
 
-    /// <summary>What <c>default</c> is until somebody says otherwise.</summary>
-    public static User Default(CommandTable table) => new User(DefaultName, 0, table, hasAllChannels: true).With(["on", "nopass", "~*", "+@all"], newHasAllChannels: true, out _)!;
+    /// <summary>Creates the initial <c>default</c> user, which has all permissions and needs no password.</summary>
+    public static User Default(CommandTable table) =>
+        new User(DefaultName, 0, table, hasAllChannels: true)
+        .With(["on", "nopass", "~*", "+@all"], newHasAllChannels: true, out _)!;
 
-    /// <summary>Null for rules that no version stores.</summary>
+    /// <summary>Rebuilds a user from its <see cref="StoredRules"/>. Returns null if a rule is invalid.</summary>
     public static User? Stored(string name, ulong birth, IEnumerable<string> rules, CommandTable table)
     {
         var user = new User(name, birth, table, hasAllChannels: false);
@@ -88,25 +100,34 @@ internal sealed class User
         return user;
     }
 
-    /// <summary>Whether a rule says anything about passwords.</summary>
+    /// <summary>Whether a rule changes the user's passwords.</summary>
     public static bool IsAboutPasswords(string rule) => rule.ToLowerInvariant() is ['>' or '<' or '#' or '!', ..] or "nopass" or "resetpass" or "reset";
 
     public static string HashOf(ReadOnlySpan<byte> password) => Convert.ToHexStringLower(SHA256.HashData(password));
 
-    /// <summary>The user after all of the rules, or null and the first one that is wrong.</summary>
-    /// <param name="rules">A selector is one of them, with its parentheses: see <see cref="RuleText.Join"/>.</param>
-    /// <param name="newHasAllChannels">Of a new selector, and after <c>reset</c>.</param>
-    /// <param name="problem">Null when all are right.</param>
+    /// <summary>Returns a copy of the user with the rules applied, or null if a rule is invalid.</summary>
+    /// <param name="rules">
+    /// The rules. A parenthesized selector is a single rule (see <see cref="RuleText.Join"/>).
+    /// </param>
+    /// <param name="newHasAllChannels">
+    /// Whether a new selector, or the user after <c>reset</c>, has access to all channels.
+    /// </param>
+    /// <param name="problem">The first invalid rule, or null if all are valid.</param>
     public User? With(IEnumerable<string> rules, bool newHasAllChannels, out RuleProblem? problem)
     {
         var user = new User(this);
-        problem = rules.Select(rule => user.Apply(rule, newHasAllChannels) is { } why ? new RuleProblem(rule, why) : null).FirstOrDefault(static found => found is not null);
+        problem = rules
+            .Select(rule => user.Apply(rule, newHasAllChannels) is { } why ? new RuleProblem(rule, why) : null)
+            .FirstOrDefault(static found => found is not null);
         return problem is null ? user : null;
     }
 
     public User BornAt(ulong birth) => new(this) { Birth = birth };
 
-    /// <summary>Digests are compared, all of them and each to its end, so that the time tells nothing of a password.</summary>
+    /// <summary>
+    /// Whether the password logs this user in. Every stored hash is compared in constant time, so that timing reveals
+    /// nothing about a password.
+    /// </summary>
     public bool Accepts(ReadOnlySpan<byte> password)
     {
         byte[] given = Names.Bytes(HashOf(password));
@@ -116,10 +137,12 @@ internal sealed class User
         return matches && IsOn;
     }
 
-    /// <param name="spec">Of the command.</param>
-    /// <param name="arguments">Hold the command, with as many arguments as its spec asks for.</param>
-    /// <param name="from">Where it begins in them.</param>
-    /// <param name="feeds">A stream of one of these feeds also needs the right to read the feed's prefix.</param>
+    /// <param name="spec">The command's description.</param>
+    /// <param name="arguments">The buffer that contains the command, whose arity has been checked.</param>
+    /// <param name="from">The index of the command's name in the buffer.</param>
+    /// <param name="feeds">
+    /// The change feeds. Access to a feed's stream also requires read access to the feed's key prefix.
+    /// </param>
     public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from = 0, FeedTable? feeds = null)
     {
         Denial furthest = default;
@@ -133,13 +156,17 @@ internal sealed class User
         return furthest;
     }
 
-    /// <summary>Whether a command may read keys whose names it makes as it goes: <c>SORT … BY</c>.</summary>
-    public bool MayReadAllKeysWith(CommandSpec spec, CommandBuffer arguments) => _selectors.Exists(selector => selector.ReadsAllKeys && selector.Authorize(spec, arguments, 0).IsNone);
+    /// <summary>
+    /// Whether a command may read all keys, as it must if it computes key names at run time like <c>SORT … BY</c>.
+    /// </summary>
+    public bool MayReadAllKeysWith(CommandSpec spec, CommandBuffer arguments) =>
+        _selectors.Exists(selector => selector.ReadsAllKeys && selector.Authorize(spec, arguments, 0).IsNone);
 
-    /// <summary>Whether a command may read a key that it has found by itself.</summary>
-    public bool MayReadWith(CommandSpec spec, CommandBuffer arguments, byte[] key) => _selectors.Exists(selector => selector.AllowsKey(key, KeyRights.Read) && selector.Authorize(spec, arguments, 0).IsNone);
+    /// <summary>Whether a command may read a key that is not among its arguments.</summary>
+    public bool MayReadWith(CommandSpec spec, CommandBuffer arguments, byte[] key) => _selectors.Exists(
+        selector => selector.AllowsKey(key, KeyRights.Read) && selector.Authorize(spec, arguments, 0).IsNone);
 
-    /// <summary>Whether a command may use all keys that begin so.</summary>
+    /// <summary>Whether a command may access all keys with the given prefix.</summary>
     public bool MayUsePrefixWith(CommandSpec spec, CommandBuffer arguments, ReadOnlySpan<byte> prefix, KeyRights needed)
     {
         foreach (Selector selector in _selectors)
@@ -185,7 +212,9 @@ internal sealed class User
         }
     }
 
-    /// <summary>False: the rule is about something else.</summary>
+    /// <summary>
+    /// Applies a rule about the user's flags, passwords or rate limits. Returns false for any other rule.
+    /// </summary>
     private bool TryApplyToLogin(string rule, out string? problem)
     {
         problem = null;

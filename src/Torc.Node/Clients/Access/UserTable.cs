@@ -7,16 +7,14 @@ namespace Torc.Node.Clients.Access;
 /// The cluster map stores it in this format. Integers are little-endian, and each text is a 32-bit length followed by
 /// its bytes.
 /// <code>
-/// +------+---------+---------+
-/// | name | birth 8 | rules 4 |  rule     one after the other, in the order of their names
-/// +------+---------+---------+
+/// each user, in name order:  name (text) | creation epoch (8 bytes) | rule count (4 bytes) | rules (texts)
 /// </code>
 /// </remarks>
 internal sealed class UserTable
 {
     private readonly SortedDictionary<string, User> _byName = new(StringComparer.Ordinal);
 
-    /// <param name="users">Of two with one name the later counts.</param>
+    /// <param name="users">The users. If two have the same name, the later one wins.</param>
     public UserTable(IEnumerable<User> users)
     {
         foreach (User user in users)
@@ -26,10 +24,10 @@ internal sealed class UserTable
 
     public IReadOnlyCollection<User> All => _byName.Values;
 
-    /// <summary>Who a connection is until it logs in.</summary>
+    /// <summary>The user that a connection has until it logs in.</summary>
     public User Default { get; }
 
-    /// <summary>Clients need not log in.</summary>
+    /// <summary>Whether clients may run commands without logging in.</summary>
     public bool IsOpen => Default is { IsOn: true, NeedsNoPassword: true };
 
     public User? Find(string name) => _byName.GetValueOrDefault(name);
@@ -51,7 +49,9 @@ internal sealed class UserTable
         return bytes.Written.ToArray();
     }
 
-    /// <summary>What cannot be read lets nobody in: such a user is left out, and such a <c>default</c> is off.</summary>
+    /// <summary>
+    /// Decodes the table, and fails closed: a malformed user is omitted, and a malformed <c>default</c> is disabled.
+    /// </summary>
     public static UserTable Decode(ReadOnlySpan<byte> bytes, CommandTable commands)
     {
         List<User> users = [new User(User.DefaultName, 0, commands, hasAllChannels: false)];

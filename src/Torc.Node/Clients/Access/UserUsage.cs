@@ -14,10 +14,10 @@ public sealed class UserUsage
     private long _throttledByCommands;
     private long _throttledByBytes;
 
-    /// <summary>The commands that were within the limits.</summary>
+    /// <summary>The number of commands that were admitted within the limits.</summary>
     public long Commands => Interlocked.Read(ref _commands);
 
-    /// <summary>The size of their arguments and replies.</summary>
+    /// <summary>The total size of the admitted commands' arguments and replies.</summary>
     public long Bytes => Interlocked.Read(ref _bytes);
 
     public long ThrottledByCommands => Interlocked.Read(ref _throttledByCommands);
@@ -31,7 +31,10 @@ public sealed class UserUsage
     /// <summary>Paces the commands that are over a limit.</summary>
     internal TokenBucket ExcessTokens { get; } = new(PauseSecondsMax);
 
-    /// <summary>Forgives all debt if the limits have changed, so that a higher limit helps at once.</summary>
+    /// <summary>
+    /// Records the current limits. If they have changed, the token buckets are refilled, so that a higher limit takes
+    /// effect immediately.
+    /// </summary>
     internal void Follow(RateLimits limits)
     {
         if (Interlocked.Exchange(ref _limits, new StrongBox<RateLimits>(limits)).Value == limits)

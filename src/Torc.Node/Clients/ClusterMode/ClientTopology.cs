@@ -4,16 +4,21 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Node.Clients.ClusterMode;
 
-/// <summary>A node as cluster clients are told of it.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Name">Forty hexadecimal digits.</param>
-/// <param name="Host">Where clients reach it, an IPv6 address without brackets; empty when it listens everywhere and was not told its host.</param>
-/// <param name="Port">Its port for cluster clients, or for all clients when it has none.</param>
-/// <param name="PlainPort">Its port for all clients.</param>
-/// <param name="PeerPort">Its port for other nodes.</param>
+/// <summary>A node as it is reported to Redis Cluster clients.</summary>
+/// <param name="Id">The node's ID in the cluster map.</param>
+/// <param name="Name">The node's Redis Cluster ID, which has 40 hexadecimal digits.</param>
+/// <param name="Host">
+/// The host that clients connect to, without brackets for IPv6. It is empty if the node listens on all interfaces and
+/// advertises no host.
+/// </param>
+/// <param name="Port">
+/// The port for cluster clients, or the ordinary client port if the node has no separate one.
+/// </param>
+/// <param name="PlainPort">The ordinary client port.</param>
+/// <param name="PeerPort">The port for other nodes.</param>
 internal sealed record ListedNode(ushort Id, string Name, string Host, int Port, int PlainPort, string PeerPort);
 
-/// <summary>Neighbouring slots with the same master, both ends inclusive.</summary>
+/// <summary>A range of consecutive slots with the same master. Both ends are inclusive.</summary>
 internal readonly record struct SlotRange(int First, int Last, ushort Master);
 
 /// <summary>
@@ -49,22 +54,23 @@ internal sealed class ClientTopology
 
     public ClusterMap Map { get; }
 
-    /// <summary>In order of id.</summary>
+    /// <summary>The listed nodes, ordered by ID.</summary>
     public IReadOnlyList<ListedNode> Nodes { get; }
 
     public IReadOnlyList<SlotRange> Ranges { get; }
 
-    /// <summary>Those of which this node is master, in order.</summary>
+    /// <summary>The partitions of which this node is the master, in ascending order.</summary>
     public IReadOnlyList<ushort> OwnPartitions { get; }
 
-    /// <summary>Partitions of which some replica is up and whole.</summary>
+    /// <summary>The number of partitions that have a replica that is up and in sync.</summary>
     public int PartitionsServed { get; }
 
     public ushort MasterOf(int partition) => _masters[partition];
 
     /// <summary>
-    /// The partitions of which this node is master, and those whose master changed a moment ago. Of the latter, two nodes may each take the other for the master. A
-    /// command that has to reach every key through all masters together goes over these.
+    /// Returns the partitions of which this node is the master, plus those whose master changed recently. After a
+    /// change, two nodes may each consider the other the master. A command that a client sends to all masters in order
+    /// to reach every key uses this list, so that no partition is missed.
     /// </summary>
     public IReadOnlyList<ushort> OwnOrUnsettled(Instant now, long settledAfterMicros) =>
         [.. Enumerable.Range(0, _masters.Length).Select(static partition => (ushort)partition)
@@ -83,8 +89,9 @@ internal sealed class ClientTopology
     }
 
     /// <summary>
-    /// For a client that takes the cluster for one server: this node alone, at its port for all clients. Told of several nodes without roles, StackExchange.Redis sends commands to
-    /// them in turn, so that those for one key overtake each other.
+    /// Returns the topology for clients that treat the cluster as a single server: only this node, at its ordinary
+    /// port. If StackExchange.Redis learns of several nodes without roles, it uses them round-robin, which reorders the
+    /// commands for one key.
     /// </summary>
     public ClientTopology AsOneServer(ushort self)
     {
@@ -95,11 +102,13 @@ internal sealed class ClientTopology
         return new ClientTopology(Map, [node with { Port = node.PlainPort }], masters, _sinceMicros, PartitionsServed, self);
     }
 
-    /// <summary>What a node shows now; <paramref name="before"/> itself when nothing has changed.</summary>
+    /// <summary>Builds the node's current topology. Returns <paramref name="before"/> if nothing has changed.</summary>
     public static ClientTopology Of(TorcNode node, ClusterView view, ClusterMap map, ClientTopology? before, Instant now)
     {
         int own = map.DataCentreOf(view.Self);
-        ListedNode[] nodes = [.. view.Peers.Where(peer => view.IsUp(peer.Node.Id) && map.DataCentreOf(peer.Node.Id) == own).Select(peer => List(node, map, peer.Node))];
+        ListedNode[] nodes = [.. view.Peers
+            .Where(peer => view.IsUp(peer.Node.Id) && map.DataCentreOf(peer.Node.Id) == own)
+            .Select(peer => List(node, map, peer.Node))];
         ushort[] neighbours = [.. map.Nodes.Where(member => map.DataCentreOf(member.Id) == own).Select(static member => member.Id)];
         var masters = new ushort[map.PartitionCount];
         var sinceMicros = new long[map.PartitionCount];
@@ -112,11 +121,15 @@ internal sealed class ClientTopology
             bool isAsBefore = before is not null && before._masters[partition] == masters[partition];
             sinceMicros[partition] = isAsBefore ? before!._sinceMicros[partition] : now.MonotonicMicros;
         }
-        bool isSame = before is not null && before.Map == map && before.PartitionsServed == served && before._masters.AsSpan().SequenceEqual(masters) && before.Nodes.SequenceEqual(nodes);
+        bool isSame = before is not null && before.Map == map && before.PartitionsServed == served
+            && before._masters.AsSpan().SequenceEqual(masters) && before.Nodes.SequenceEqual(nodes);
         return isSame ? before! : new ClientTopology(map, nodes, masters, sinceMicros, served, view.Self);
     }
 
-    /// <summary>The first replica in the data centre that is up and whole, of those that are the least reluctant. True when there is any, wherever.</summary>
+    /// <summary>
+    /// Chooses as master the first replica in the data center that is up, in sync, and has the lowest routing penalty
+    /// (for stopping, or for a full or slow disk). Returns true if a replica in any data center is up and in sync.
+    /// </summary>
     private static bool TryChoose(TorcNode node, ClusterView view, ClusterMap map, int partition, int dataCentre, out ushort master)
     {
         master = NodeInfo.NoId;
@@ -126,7 +139,8 @@ internal sealed class ClientTopology
         {
             bool isWhole = replica == view.Self ? node.IsCompleteHere(partition) : view.IsUp(replica) && view.IsPeerComplete(replica, partition);
             isServed |= isWhole;
-            // Nodes may disagree about a stall, and would then redirect a client to each other.
+            // Use the peer's own report and ignore stalls that this node has observed. Nodes may disagree about a
+            // stall, and would then redirect a client back and forth.
             int reluctance = view.PeerOf(replica)?.ReportedReluctance ?? 0;
             if (!isWhole || map.DataCentreOf(replica) != dataCentre || reluctance >= least)
                 continue;
@@ -136,7 +150,10 @@ internal sealed class ClientTopology
         return isServed;
     }
 
-    /// <summary>Where no replica can be master, another node of the data centre is: clients keep all slots, and it passes on what it is asked.</summary>
+    /// <summary>
+    /// Chooses another node of the data center as master when no replica qualifies. Clients then still see all slots
+    /// covered, and that node forwards their commands.
+    /// </summary>
     private static ushort SubstituteMaster(ClusterView view, ushort[] neighbours, int partition)
     {
         for (int turn = 0; turn < neighbours.Length; turn++)
@@ -153,7 +170,8 @@ internal sealed class ClientTopology
         string host = info.Host.Trim('[', ']');
         int clusterPort = info.Id == node.Identity.Self.Id ? node.Identity.ClusterPort : node.ClusterPorts.Of(info.Id);
         return new ListedNode(
-            info.Id, NodeNames.OfNode(map.ClusterId, info.Id), host is "0.0.0.0" or "::" ? "" : host, clusterPort == 0 ? info.RespPort : clusterPort, info.RespPort,
+            info.Id, NodeNames.OfNode(map.ClusterId, info.Id), host is "0.0.0.0" or "::" ? "" : host,
+            clusterPort == 0 ? info.RespPort : clusterPort, info.RespPort,
             info.PeerAddress[(info.PeerAddress.LastIndexOf(':') + 1)..]);
     }
 

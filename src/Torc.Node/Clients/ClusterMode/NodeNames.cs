@@ -6,15 +6,15 @@ namespace Torc.Node.Clients.ClusterMode;
 /// </summary>
 internal static class NodeNames
 {
-    /// <summary>Of nothing.</summary>
+    /// <summary>The all-zero ID, which means that there is no ID.</summary>
     public static readonly string None = new('0', 40);
 
-    /// <summary>Of what a cluster holds, as replicas of Redis name it: all nodes replicate the same.</summary>
+    /// <summary>Returns the Redis replication ID, which is the same on all nodes of a cluster.</summary>
     public static string OfData(ulong clusterId) => Name(clusterId, 0x64617461, 0);
 
     public static string OfNode(ulong clusterId, ushort node) => Name(clusterId, 0x6E6F6465, node);
 
-    /// <summary>New at each start of the node.</summary>
+    /// <summary>Returns the run ID, which changes each time the node starts.</summary>
     public static string RunId(TorcNode node) => Name(node.Actor.Value, 0x72756E, 0);
 
     private static string Name(ulong scope, ulong kind, ulong number)

@@ -13,8 +13,9 @@ namespace Torc.Node.Clients.ClusterMode;
 internal static class Redirects
 {
     /// <summary>
-    /// Answers MOVED when all keys of a command are in one slot of which another node is master. Not before the others had time to see the same, and not while
-    /// that node goes by another map: see <see cref="ClientTopology"/>.
+    /// Writes a MOVED error if all keys of the command are in one slot whose master is another node. To avoid redirect
+    /// loops, it does not redirect until the other nodes have had time to see the same master, or while the master uses
+    /// a different cluster map (see <see cref="ClientTopology"/>).
     /// </summary>
     public static bool TryWrite(Session session, Request request, Instant now, ByteWriter reply)
     {
@@ -24,7 +25,7 @@ internal static class Redirects
         return true;
     }
 
-    /// <summary>Cluster clients are sent to another node for a slot.</summary>
+    /// <summary>Whether cluster clients are redirected to another node for the slot.</summary>
     public static bool IsElsewhere(TorcNode node, int slot, Instant now) => Elsewhere(node, slot, now) is not null;
 
     private static ListedNode? Elsewhere(TorcNode node, int slot, Instant now)
@@ -35,12 +36,16 @@ internal static class Redirects
         ushort master = topology.MasterOf(partition);
         if (master == node.View.Self || now.MonotonicMicros - topology.MasterSinceMicros(partition) < node.Control.LinkSilenceMs * Instant.MicrosPerMs)
             return null;
-        if (node.View.PeerOf(master)?.MapEpoch != topology.Map.Epoch || topology.Find(master) is not { Host.Length: > 0 } target || IsSelf(topology, node, target))
+        if (node.View.PeerOf(master)?.MapEpoch != topology.Map.Epoch
+            || topology.Find(master) is not { Host.Length: > 0 } target || IsSelf(topology, node, target))
             return null;
         return target;
     }
 
-    /// <summary>An error in words that cluster clients know. When nothing was applied and the cause may pass, they are those of Redis Cluster.</summary>
+    /// <summary>
+    /// Translates transient errors after which nothing was applied into CLUSTERDOWN or TRYAGAIN, which cluster clients
+    /// retry. Other replies are returned unchanged.
+    /// </summary>
     public static ReadOnlySpan<byte> Translate(ReadOnlySpan<byte> reply)
     {
         if (reply.StartsWith("-UNAVAILABLE "u8) || reply.StartsWith("-LOADING "u8))
@@ -48,11 +53,16 @@ internal static class Redirects
         return reply.StartsWith("-BUSY "u8) ? (byte[])[.. "-TRYAGAIN"u8, .. reply[reply.IndexOf((byte)' ')..]] : reply;
     }
 
-    /// <summary>Nodes that are all reached by one address, as behind a balancer, cannot be told apart by a client.</summary>
+    /// <summary>
+    /// Whether the target has the same address as this node, as it does behind a load balancer. A redirect would then
+    /// be useless.
+    /// </summary>
     private static bool IsSelf(ClientTopology topology, TorcNode node, ListedNode target) =>
         topology.Find(node.View.Self) is { } self && (self.Host, self.Port) == (target.Host, target.Port);
 
-    /// <summary>The slot that all keys of a command share; -1 without any, or when they share none.</summary>
+    /// <summary>
+    /// Returns the slot that all keys of a command share, or -1 if it has no keys or they are in different slots.
+    /// </summary>
     private static int SlotOf(Request request)
     {
         int slot = -1;

@@ -5,14 +5,17 @@ namespace Torc.Node.Clients.ClusterMode;
 /// <summary>Builds a node's <see cref="ClientTopology"/> on demand, and caches it. Thread-safe.</summary>
 internal sealed class TopologyWatch(TorcNode node)
 {
-    /// <summary>Which of its own copies are whole a node learns from its shards, without a new view.</summary>
+    /// <summary>
+    /// The cache's lifetime. It must expire because a local replica can fall out of sync or catch up without a new
+    /// <see cref="ClusterView"/>.
+    /// </summary>
     private const long CheckMicros = 100_000;
 
     private sealed record Made(ClientTopology Topology, ClusterView View, long AtMicros);
 
-    private volatile Made? _made; // replaced, never changed: of two that are made at once either will do
+    private volatile Made? _made; // The entry is immutable. If two threads rebuild it at once, either result is valid.
 
-    /// <summary>Null until the cluster is formed.</summary>
+    /// <summary>Returns the current topology, or null until the cluster is formed.</summary>
     public ClientTopology? At(Instant now)
     {
         ClusterView view = node.View;

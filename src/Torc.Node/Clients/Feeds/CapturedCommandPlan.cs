@@ -11,15 +11,18 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Feeds;
 
 /// <summary>
-/// Runs a write of one covered key as a <see cref="Transaction"/>, which also appends to the key's outboxes. Unlike a
-/// <see cref="PipelinedCommandPlan"/>, it falls back to holds, because the command must never run by itself.
+/// Runs a write of a key that a change feed covers as a <see cref="Transaction"/>, which also appends the change to the
+/// key's outboxes (internal rows that buffer feed entries). Unlike a <see cref="PipelinedCommandPlan"/>, it falls back
+/// to holding (reserving) its keys at their coordinators, because the command must never run outside a transaction.
 /// </summary>
 internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 {
     private const string ResultLostError =
         "TIMEOUT the outcome is not known: the command was retried, and its result is no longer known";
 
-    /// <summary>A command with more than this part of a record may add too much for one transaction.</summary>
+    /// <summary>
+    /// A command that is larger than a quarter of a log record may produce too many feed entries for one transaction.
+    /// </summary>
     private const int RecordOneIn = 4;
 
     private Transaction? _transaction;
@@ -62,7 +65,10 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
         _transaction.Begin();
     }
 
-    /// <summary>Only holds can find and record a request ID, or tell a tracking client's writes from others.</summary>
+    /// <summary>
+    /// Prepares an optimistic run. Returns null if the command must hold its keys instead, because only that path can
+    /// look up and record a request ID, or identify the writer for CLIENT TRACKING NOLOOP.
+    /// </summary>
     internal override Transaction? Prepare(PlanContext context) =>
         !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }
             ? null

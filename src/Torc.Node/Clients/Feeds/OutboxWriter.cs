@@ -16,14 +16,18 @@ internal enum OutboxOverflow
 {
     None,
 
-    /// <summary>The relay has to empty an outbox first.</summary>
+    /// <summary>An outbox is full, and its entries must first be moved to the feed's stream.</summary>
     Full,
 
     /// <summary>The entries would not even fit into an empty outbox.</summary>
     TooLarge,
 }
 
-/// <summary>Turns the changes of one run of a transaction into feed entries, and appends them to outboxes.</summary>
+/// <summary>
+/// Turns the writes of one run of a transaction into change feed entries, and appends them to outboxes. An outbox is an
+/// internal row that commits together with the write, and buffers the entries until they are moved to the feed's
+/// stream.
+/// </summary>
 internal sealed class OutboxWriter(Transaction transaction)
 {
     private readonly byte[] _id = NewId(transaction);
@@ -41,7 +45,7 @@ internal sealed class OutboxWriter(Transaction transaction)
     private Shard Limits => transaction.Context.Session.Node.Shards[0];
 
     /// <summary>Appends the pending changes of a row.</summary>
-    /// <param name="row">A covered row.</param>
+    /// <param name="row">A row whose key a change feed covers.</param>
     /// <param name="request">The command that has just run on it, or a step of that command.</param>
     public void Append(TransactionRow row, Request request)
     {
@@ -64,7 +68,10 @@ internal sealed class OutboxWriter(Transaction transaction)
         row.Capture.Pending.Clear();
     }
 
-    /// <summary>The time tells the runs of a node apart, because each counts from 1.</summary>
+    /// <summary>
+    /// Creates a unique transaction ID. It includes the time because the node's counter starts at 1 after every
+    /// restart.
+    /// </summary>
     private static byte[] NewId(Transaction transaction)
     {
         TorcNode node = transaction.Context.Session.Node;

@@ -6,8 +6,9 @@ using Torc.Node.Replication.Homes;
 namespace Torc.Node.Clients.Homes;
 
 /// <summary>
-/// A command, or the commands between MULTI and EXEC, that another node has sent here. They run only within turns of
-/// the shard, so this plan never starts or finishes: their client's plan does.
+/// A command, or the commands between MULTI and EXEC, that another node has sent to this node for execution. They run
+/// synchronously within a turn (one processing pass) of the shard, so the methods that start or finish a plan are never
+/// called. The plan on the client's node handles those steps.
 /// </summary>
 internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransactionBody
 {
@@ -58,7 +59,8 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
             _context = context;
             return new Transaction(context, this) { UsesKeysOfCall = true };
         }
-        // The executor treats a transaction's own call specially, and here that would be EXEC.
+        // The executor treats the command that started the transaction specially. For queued commands that is EXEC, so
+        // an empty request stands in for it.
         _context = new PlanContext(context.Session, new Request(), this);
         var transaction = new Transaction(_context, this);
         foreach (Request command in call.Commands)
@@ -69,5 +71,5 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
         return transaction;
     }
 
-    private static InvariantException OutsideTurn() => new("another node's transaction has left its shard");
+    private static InvariantException OutsideTurn() => new("a guest transaction was used outside a turn of its shard");
 }

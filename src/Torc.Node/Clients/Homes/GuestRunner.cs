@@ -8,8 +8,8 @@ using Torc.Node.Replication.Homes;
 namespace Torc.Node.Clients.Homes;
 
 /// <summary>
-/// Prepares the transactions that other nodes send to one shard. Scripts and plans expect a session, so each user gets
-/// one without a connection, which only this shard's turns use.
+/// Prepares guest transactions, which other nodes send to this shard for execution. Scripts and command plans expect a
+/// session, so each user gets a session without a connection, which is used only under this shard's lock.
 /// </summary>
 internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
 {

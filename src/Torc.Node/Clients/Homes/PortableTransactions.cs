@@ -7,10 +7,16 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Homes;
 
-/// <summary>Writes a client's transaction as a <see cref="PortableCall"/>, for <see cref="GuestRunner"/>.</summary>
+/// <summary>
+/// Serializes a client's transaction as a <see cref="PortableCall"/>, so that a <see cref="GuestRunner"/> on another
+/// node can run it.
+/// </summary>
 internal static class PortableTransactions
 {
-    /// <summary>A monitor on this node has to see the commands of scripts, so those stay here while it runs.</summary>
+    /// <summary>
+    /// Whether the transaction can run on another node. It cannot while MONITOR is active, because the monitor must see
+    /// the commands that scripts run.
+    /// </summary>
     public static bool IsPortable(Transaction transaction)
     {
         Session session = transaction.Context.Session;

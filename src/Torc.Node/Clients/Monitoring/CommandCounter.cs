@@ -2,21 +2,24 @@ using System.Numerics;
 
 namespace Torc.Node.Clients.Monitoring;
 
-/// <summary>One command's counts since the start. Each bucket of latencies is divided into <see cref="Parts"/> of the same width, for percentiles.</summary>
+/// <summary>
+/// The call counts and latency histogram of one command. Each power-of-two latency bucket is divided into
+/// <see cref="Parts"/> bins of equal width, for more precise percentiles.
+/// </summary>
 /// <remarks>
 /// Each thread counts in its own stripe, because shared counters would move between the cores' caches for every
 /// pipeline. Readers add up the stripes.
 /// </remarks>
 public sealed class CommandCounter(string name)
 {
-    /// <summary>All parts of all buckets.</summary>
+    /// <summary>The total number of histogram bins.</summary>
     public const int Places = NodeMetrics.LatencyBuckets * Parts;
 
     private const int Parts = 8;
     private const int PartBits = 3;
     private const int Stripes = 16;
 
-    /// <summary>The position of the total time in a stripe, after the calls at each place.</summary>
+    /// <summary>The index of the total time in a stripe, which follows the bins.</summary>
     private const int MicrosPlace = Places;
 
     private static int _threads;
@@ -39,12 +42,15 @@ public sealed class CommandCounter(string name)
     /// <summary>Calls whose outcome is not known.</summary>
     public long TimedOut => Volatile.Read(ref _unknown);
 
-    /// <summary>Calls refused before they ran: wrong arguments, no password.</summary>
+    /// <summary>Calls that were refused before they ran, for example for wrong arguments or a missing login.</summary>
     public long Rejected => Volatile.Read(ref _rejected);
 
     public long InBucket(int bucket) => Sum(bucket * Parts, Parts);
 
-    /// <summary>So many microseconds, or an eighth less, were enough for this share of the calls; 0 without any.</summary>
+    /// <summary>
+    /// Returns the latency in microseconds at a quantile between 0 and 1, rounded up by at most an eighth. Returns 0 if
+    /// there were no calls.
+    /// </summary>
     public long Percentile(double share)
     {
         Span<long> places = stackalloc long[Places];
@@ -52,7 +58,10 @@ public sealed class CommandCounter(string name)
         return Percentile(places, share);
     }
 
-    /// <summary>Adds the calls at each of the <see cref="Places"/>, for percentiles of several commands or of a span of time.</summary>
+    /// <summary>
+    /// Adds this command's histogram to a span of <see cref="Places"/> counts, for percentiles across several commands
+    /// or over an interval.
+    /// </summary>
     public void AddLatenciesTo(Span<long> places)
     {
         foreach (long[]? stripe in _stripes)
@@ -62,7 +71,7 @@ public sealed class CommandCounter(string name)
         }
     }
 
-    /// <summary>The same of calls that were added up.</summary>
+    /// <summary>Returns a percentile of a histogram that <see cref="AddLatenciesTo"/> has filled.</summary>
     public static long Percentile(ReadOnlySpan<long> places, double share)
     {
         long calls = 0, seen = 0;
@@ -125,7 +134,10 @@ public sealed class CommandCounter(string name)
             stripe.AsSpan().Clear();
     }
 
-    /// <summary>The bucket by the number of bits, the part by those after the first.</summary>
+    /// <summary>
+    /// Returns the bin of a latency. Its bit length selects the bucket, and the three bits after the leading one select
+    /// the bin within the bucket.
+    /// </summary>
     private static int PlaceOf(long micros)
     {
         const long longest = (1L << (NodeMetrics.LatencyBuckets - 1)) - 1;

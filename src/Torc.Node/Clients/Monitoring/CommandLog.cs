@@ -22,9 +22,9 @@ public sealed class CommandLog
 
     private Entry?[] _entries = [];
     private long _next;
-    private long _first; // those before it were reset
+    private long _first; // entries with lower IDs were discarded by Reset
 
-    /// <summary>Negative: nothing is kept.</summary>
+    /// <summary>The minimum cost of a logged command. A negative value disables the log.</summary>
     public long Threshold { get; private set; } = -1;
 
     public int Length => FreezeNewest(int.MaxValue).Count;
@@ -40,7 +40,7 @@ public sealed class CommandLog
         Volatile.Write(ref _entries, entries);
     }
 
-    /// <summary>Newest first.</summary>
+    /// <summary>Returns up to the given number of entries, newest first.</summary>
     public IReadOnlyList<LoggedCommand> Newest(int count) =>
         FreezeNewest(count).ConvertAll(static entry => entry.Read());
 
@@ -69,7 +69,7 @@ public sealed class CommandLog
         entry.Publish(session, cost, now);
     }
 
-    /// <summary>Returns null if the log keeps nothing.</summary>
+    /// <summary>Claims the next entry for writing. Returns null if the log's maximum length is 0.</summary>
     private Entry? BeginEntry()
     {
         Entry?[] entries = Volatile.Read(ref _entries);

@@ -8,7 +8,7 @@ namespace Torc.Node.Clients.Monitoring;
 /// </summary>
 public sealed class ErrorCounts
 {
-    /// <summary>Further ones are counted together.</summary>
+    /// <summary>The maximum number of distinct codes. Further codes are counted together as OTHER.</summary>
     private const int CodesMax = 64;
 
     private static readonly byte[] Others = Encoding.ASCII.GetBytes("OTHER");
@@ -16,13 +16,13 @@ public sealed class ErrorCounts
 
     public long Total => Volatile.Read(ref _counters).Sum(static counter => counter.Count);
 
-    /// <summary>In order of the words; those that never came are left out.</summary>
+    /// <summary>The counts of the codes that have occurred, ordered by code.</summary>
     public IEnumerable<(string Word, long Count)> ByCode => Volatile.Read(ref _counters)
         .Select(static counter => (Encoding.ASCII.GetString(counter.Word), counter.Count))
         .Where(static counted => counted.Count > 0)
         .OrderBy(static counted => counted.Item1, StringComparer.Ordinal);
 
-    /// <param name="reply">An error as it goes to the client, with its minus.</param>
+    /// <param name="reply">A RESP error reply, including its leading '-'.</param>
     internal void Add(ReadOnlySpan<byte> reply)
     {
         ReadOnlySpan<byte> line = reply[1..];

@@ -3,10 +3,12 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.Monitoring;
 
 /// <summary>A command that was answered, without its arguments.</summary>
-/// <param name="Micros">From its arrival to its reply.</param>
-/// <param name="IsSlow">As the slow log has it, but for those that are made to wait.</param>
-/// <param name="Keyspace">As its client names it.</param>
-/// <param name="Address">Of its client.</param>
+/// <param name="Micros">The time from the command's arrival to its reply.</param>
+/// <param name="IsSlow">
+/// Whether the command reached the slow log's threshold. It is always false for blocking commands.
+/// </param>
+/// <param name="Keyspace">The database number that the client selected.</param>
+/// <param name="Address">The client's address.</param>
 public readonly record struct AnsweredCommand(CommandSpec Spec, long Micros, Instant Now, bool IsSlow, byte Keyspace, string Address);
 
 /// <summary>
@@ -14,7 +16,7 @@ public readonly record struct AnsweredCommand(CommandSpec Spec, long Micros, Ins
 /// </summary>
 public interface ICommandTracer
 {
-    /// <param name="command">What it was.</param>
-    /// <param name="reply">Whole or its beginning.</param>
+    /// <param name="command">The command and its timing.</param>
+    /// <param name="reply">The reply, or only its beginning.</param>
     void Answered(in AnsweredCommand command, ReadOnlySpan<byte> reply);
 }

@@ -8,10 +8,10 @@ public enum LatencyEvent
     /// <summary>A command, from its arrival to its reply.</summary>
     Command,
 
-    /// <summary>The same, of a command that is made to be fast (COMMAND INFO says "fast").</summary>
+    /// <summary>Like <see cref="Command"/>, for a command that has the "fast" flag in COMMAND INFO.</summary>
     FastCommand,
 
-    /// <summary>One look for expired keys.</summary>
+    /// <summary>One scan for expired keys.</summary>
     ExpireCycle,
 
     /// <summary>A write of the log into the page cache.</summary>
@@ -24,7 +24,7 @@ public enum LatencyEvent
     BackgroundSync,
 }
 
-/// <summary>The longest that an event took in one second.</summary>
+/// <summary>The highest latency of an event within one second.</summary>
 public readonly record struct LatencySample(long UnixSeconds, long Milliseconds);
 
 /// <summary>The newest samples of an event, oldest first.</summary>
@@ -39,28 +39,28 @@ public sealed record LatencySeries(ImmutableArray<LatencySample> Samples, long M
 /// </summary>
 public sealed class LatencyMonitor
 {
-    /// <summary>Samples kept of each event.</summary>
+    /// <summary>The maximum number of samples per event.</summary>
     public const int SamplesMax = 160;
 
     private static readonly string[] Names = ["command", "fast-command", "expire-cycle", "aof-write", "aof-fsync-always", "aof-fsync-everysec"];
     private readonly LatencySeries[] _series = [.. Names.Select(static _ => LatencySeries.Empty)];
 
-    /// <summary>0: nothing is kept.</summary>
+    /// <summary>The minimum latency that is recorded. 0 disables the monitor.</summary>
     public long FromMs { get; internal set; }
 
     public bool IsOn => FromMs > 0;
 
     public static string NameOf(LatencyEvent happened) => Names[(int)happened];
 
-    /// <summary>Null when no event has this name.</summary>
+    /// <summary>Returns the event with the given name, or null.</summary>
     public static LatencyEvent? Find(string name) => Array.IndexOf(Names, name.ToLowerInvariant()) is >= 0 and int place ? (LatencyEvent)place : null;
 
     public LatencySeries this[LatencyEvent happened] => Volatile.Read(ref _series[(int)happened]);
 
-    /// <summary>Those that have samples.</summary>
+    /// <summary>The events that have samples.</summary>
     public IEnumerable<LatencyEvent> Seen => Enum.GetValues<LatencyEvent>().Where(happened => this[happened].Samples.Length > 0);
 
-    /// <summary>Notes how long something took, if that is worth it.</summary>
+    /// <summary>Records an event's duration if it reaches the threshold.</summary>
     public void Observe(LatencyEvent happened, long micros, long wallMs)
     {
         if (!IsOn || micros < FromMs * Instant.MicrosPerMs)
@@ -75,7 +75,7 @@ public sealed class LatencyMonitor
         while (Interlocked.CompareExchange(ref place, With(before, sample), before) != before);
     }
 
-    /// <summary>Forgets the samples of an event; whether there were any.</summary>
+    /// <summary>Discards the samples of an event, and returns whether there were any.</summary>
     public bool Reset(LatencyEvent happened) => Interlocked.Exchange(ref _series[(int)happened], LatencySeries.Empty).Samples.Length > 0;
 
     private static LatencySeries With(LatencySeries series, LatencySample sample)

@@ -8,24 +8,27 @@ namespace Torc.Node.Clients.Monitoring;
 /// </summary>
 public sealed class LoadCounts
 {
-    /// <summary>First words of the errors that no client can be blamed for.</summary>
+    /// <summary>The error codes that indicate a server-side failure rather than a client's mistake.</summary>
     public static readonly string[] Faults = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
 
     public long MonotonicMicros { get; set; }
 
     public long ProcessorMicros { get; set; }
 
-    /// <summary>The only figure that is a level and not a counter.</summary>
+    /// <summary>The resident memory. Unlike the other values, this is a gauge and not a counter.</summary>
     public long MemoryBytes { get; set; }
 
     public long Requests { get; set; }
 
     public long Failures { get; set; }
 
-    /// <summary>As <see cref="CommandCounter.AddLatenciesTo"/> has them.</summary>
+    /// <summary>The latency histogram, in the format of <see cref="CommandCounter.AddLatenciesTo"/>.</summary>
     public long[] Latencies { get; } = new long[CommandCounter.Places];
 
-    /// <summary>What a node answers from what it knows is no load, and the time of what is made to wait is no latency.</summary>
+    /// <summary>
+    /// Reads the current counters. Administrative commands and commands that the session answers itself, such as PING,
+    /// do not count as load. Blocking commands are excluded from the latencies.
+    /// </summary>
     public void Read(CommandTable commands, NodeMetrics metrics)
     {
         Array.Clear(Latencies);
@@ -39,7 +42,7 @@ public sealed class LoadCounts
         Failures = metrics.Errors.ByCode.Where(static errors => Faults.Contains(errors.Word)).Sum(static errors => errors.Count);
     }
 
-    /// <summary>The load from an earlier moment to this one.</summary>
+    /// <summary>Returns the load between an earlier snapshot and this one.</summary>
     public LoadPoint Since(LoadCounts earlier, long wallMs)
     {
         Span<long> latencies = stackalloc long[CommandCounter.Places];
@@ -47,7 +50,8 @@ public sealed class LoadCounts
             latencies[place] = Math.Max(Latencies[place] - earlier.Latencies[place], 0);
         double micros = Math.Max(MonotonicMicros - earlier.MonotonicMicros, 1);
         return new LoadPoint(
-            wallMs, Rate(Requests - earlier.Requests), Rate(Failures - earlier.Failures), CommandCounter.Percentile(latencies, 0.5), CommandCounter.Percentile(latencies, 0.99),
+            wallMs, Rate(Requests - earlier.Requests), Rate(Failures - earlier.Failures),
+            CommandCounter.Percentile(latencies, 0.5), CommandCounter.Percentile(latencies, 0.99),
             Math.Round((ProcessorMicros - earlier.ProcessorMicros) / micros, 3))
         {
             MemoryBytes = MemoryBytes,

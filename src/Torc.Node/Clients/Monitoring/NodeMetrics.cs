@@ -28,7 +28,7 @@ public sealed class NodeMetrics
         }
     }
 
-    /// <summary>In order of name.</summary>
+    /// <summary>The counters of all commands, ordered by name.</summary>
     public IReadOnlyList<CommandCounter> Commands => _byNumber;
 
     public ErrorCounts Errors { get; } = new();
@@ -41,10 +41,12 @@ public sealed class NodeMetrics
 
     public LatencyMonitor Latency { get; } = new();
 
-    /// <summary>A command that took so long is to be told by <see cref="Note"/>.</summary>
+    /// <summary>A command that takes at least this long must be passed to <see cref="Note"/>.</summary>
     internal long NotedFromMicros => Volatile.Read(ref _notedFromMicros);
 
-    /// <summary>Before the first session. Without a tracer, commands pay nothing for there being such a thing.</summary>
+    /// <summary>
+    /// Installs a tracer, before the first session. Without a tracer, tracing adds no cost to commands.
+    /// </summary>
     public void Trace(ICommandTracer tracer) => (_tracer, _notedFromMicros) = (tracer, long.MinValue);
 
     internal void Configure(NodeOptions options)
@@ -59,7 +61,10 @@ public sealed class NodeMetrics
             notesAll ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
     }
 
-    /// <summary>Keeps a command that took long in the slow log and the latency monitor, whichever asks for it; a tracer hears of all.</summary>
+    /// <summary>
+    /// Passes a finished command to the tracer, and to the command logs and the latency monitor, which apply their own
+    /// thresholds.
+    /// </summary>
     internal void Note(Session session, Request request, ReadOnlySpan<byte> reply, long micros, Instant now)
     {
         CommandSpec spec = request.Spec;
@@ -73,7 +78,7 @@ public sealed class NodeMetrics
         _tracer?.Answered(new AnsweredCommand(spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
     }
 
-    /// <summary>Some calls of one command that took equally long and did not fail.</summary>
+    /// <summary>Counts successful calls of one command that all had the same latency.</summary>
     public void Completed(CommandSpec spec, long micros, int calls) => _byNumber[spec.Number].Count(micros, calls);
 
     public void Failed(CommandSpec spec, long micros, bool timedOut) => _byNumber[spec.Number].CountFailed(micros, timedOut);

@@ -18,16 +18,22 @@ namespace Torc.Node.Clients.Plans;
 public abstract class CommandPlan
 {
     /// <summary>
-    /// True: nothing else of the connection is under way beside this call. It starts when all commands before it are answered, and none
-    /// behind it is taken until it has finished. False only if <see cref="Start"/> issues every request that touches a key: then <see cref="KeyOrder"/> gives each its
-    /// place among the connection's other requests for the key.
+    /// Whether the command must run alone on its connection. It then starts after all earlier commands, and no later
+    /// command is accepted until it has finished. Return false only if <see cref="Start"/> issues every request that
+    /// touches a key, so that <see cref="KeyOrder"/> can order each among the connection's other requests for that key.
     /// </summary>
     public virtual bool IsExclusive(CommandBuffer arguments) => true;
 
-    /// <summary>It may run long, and changes nothing: a client that closes its side of the connection ends it.</summary>
+    /// <summary>
+    /// Whether the plan is canceled when the client half-closes the connection. This suits long-running commands that
+    /// change nothing.
+    /// </summary>
     public virtual bool EndsWithClient => false;
 
-    /// <summary>It may wait without a request under way: the host works on it, and brings the answer.</summary>
+    /// <summary>
+    /// Whether the plan may wait with no request in flight, because the server layer does the work and delivers the
+    /// result, as for SQL.
+    /// </summary>
     public virtual bool IsAnsweredByHost => false;
 
     /// <summary>Issues the first requests, or finishes at once.</summary>
@@ -39,22 +45,27 @@ public abstract class CommandPlan
     /// </summary>
     internal virtual Transaction? Prepare(PlanContext context) => null;
 
-    /// <summary>The reply to the request that was issued as number <paramref name="part"/>.</summary>
+    /// <summary>
+    /// Handles the reply to a request. <paramref name="part"/> is the request's sequence number within the plan.
+    /// </summary>
     public abstract void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply);
 
-    /// <summary>The client is gone: nobody will hear of a reply. May issue requests that let go what others wait for.</summary>
+    /// <summary>
+    /// Called when the client has disconnected. The plan may still issue requests to release keys that other clients
+    /// are waiting for.
+    /// </summary>
     public virtual void OnClosed(PlanContext context)
     {
     }
 }
 
-/// <summary>A plan that stands alone, and whose wait can be ended from outside its session.</summary>
+/// <summary>An exclusive plan whose wait can be ended from outside its session, as by CLIENT UNBLOCK.</summary>
 internal interface IUnblockable
 {
     void Unblock(bool withError);
 }
 
-/// <summary>Takes the requests of a plan that runs inside another one.</summary>
+/// <summary>Receives the requests of a plan that is nested in another plan.</summary>
 internal interface IPlanParts
 {
     void Take(Request part);
@@ -68,7 +79,10 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 {
     private readonly IPlanParts? _parts;
 
-    /// <summary>For a command within a unit: its requests go to <paramref name="parts"/>, which calls <see cref="Answered"/> and the plan.</summary>
+    /// <summary>
+    /// Creates the context of a command inside a transaction. Its requests go to <paramref name="parts"/>, which must
+    /// call <see cref="Answered"/> and pass each reply to the plan.
+    /// </summary>
     internal PlanContext(Session session, Request call, CommandPlan plan, IPlanParts parts)
         : this(session, call, plan) => _parts = parts;
 
@@ -76,7 +90,10 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     internal bool IsExclusive { get; } = plan.IsExclusive(call.Arguments);
 
-    /// <summary>The command is a unit by itself: no other one looks at what it writes before that is stored.</summary>
+    /// <summary>
+    /// Whether the command is the only one in its transaction, so that no other command reads its writes before they
+    /// are stored.
+    /// </summary>
     internal bool IsOwnTransaction { get; init; }
 
     /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
@@ -89,10 +106,16 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     public CommandBuffer Arguments => Call.Arguments;
 
-    /// <summary>What a command about all keys goes over, in order: every partition, or on the port for cluster clients those of which this node is master.</summary>
+    /// <summary>
+    /// The partitions that a database-wide command covers, in order: all partitions or, for a cluster client, those of
+    /// which this node is the master.
+    /// </summary>
     public IReadOnlyList<ushort> Partitions => field ??= Session.Partitions;
 
-    /// <summary>Where keyspaces are stored: the same for all requests, so that what is held in a place is let go there.</summary>
+    /// <summary>
+    /// Maps database numbers to storage keyspaces. All of the plan's requests use the same mapping, so that a key is
+    /// released in the keyspace in which it was held, even after a SWAPDB.
+    /// </summary>
     internal DatabaseMapping Databases { get; private set; } = CurrentMapping(session);
 
     public ByteWriter Reply
@@ -103,10 +126,15 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     public bool Finished { get; private set; }
 
-    /// <summary>The request whose answer waits until the log has what the plan changed. The next command may begin before; the client is not answered before.</summary>
+    /// <summary>
+    /// The number of the request that is answered once the plan's writes are in the log, or -1. The next command may
+    /// start earlier, but the client's reply must wait for it.
+    /// </summary>
     internal int LogPart { get; set; } = -1;
 
-    /// <summary>A shard runs the plan just now, or is about to: whoever ends the session must not take away what it works with.</summary>
+    /// <summary>
+    /// Whether a shard is running the plan or is about to. Closing the session must then not free the plan's buffers.
+    /// </summary>
     internal bool IsShared { get; set; }
 
     /// <summary>An <see cref="OptimisticRun"/> has committed the plan's transaction, or may have.</summary>
@@ -115,20 +143,23 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>The plan's transaction has committed, so an error in its reply comes from its own script.</summary>
     internal bool HasCommitted { get; set; }
 
-    /// <summary>Not null while the plan's transaction runs on holds under a memory limit.</summary>
+    /// <summary>
+    /// The memory reserved for the rows of the keys that the plan's transaction holds. It is null if no keys are held
+    /// or there is no memory limit.
+    /// </summary>
     internal MemoryReservation? Memory { get; set; }
 
     /// <summary>Requests issued and not yet answered.</summary>
     public int Outstanding { get; private set; }
 
-    /// <summary>Requests issued so far: the number of the next one.</summary>
+    /// <summary>The number of requests issued so far, which is also the part number of the next request.</summary>
     internal int Issued => _issued;
 
     private int _issued;
 
     /// <summary>
-    /// A request for another command on behalf of this call; add its arguments (the command's name first), then
-    /// <see cref="Issue"/> it. It inherits keyspace, protocol and levels.
+    /// Creates a sub-request that inherits the call's database, protocol and consistency levels. The command's name is
+    /// its first argument. Add the other arguments, then <see cref="Issue"/> it.
     /// </summary>
     public Request NewRequest(string command)
     {
@@ -153,7 +184,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         return Send(request);
     }
 
-    /// <summary>The reply is complete; later replies to this plan's requests are dropped.</summary>
+    /// <summary>Marks the reply as complete. Later replies to this plan's requests are dropped.</summary>
     public void Finish()
     {
         Finished = true;
@@ -168,7 +199,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     internal void Answered() => Outstanding--;
 
-    /// <summary>A seed for scripts that differs between calls, even if they run in the same turn.</summary>
+    /// <summary>
+    /// Returns a random seed for scripts that differs between calls, even if they start at the same time.
+    /// </summary>
     internal int NewSeed() => (int)StableHash.Combine(
         StableHash.Combine((ulong)Session.Now.MonotonicMicros, (ulong)Session.Id), (ulong)Call.Ticket);
 
@@ -180,13 +213,15 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         return IssueToPartition(request, partition);
     }
 
-    /// <summary>Keyspaces have changed places since.</summary>
+    /// <summary>Whether a SWAPDB has made <see cref="Databases"/> outdated.</summary>
     internal bool IsMappingStale => !Databases.AreSame(CurrentMapping(Session));
 
-    /// <summary>Nothing is held: keyspaces may have changed places, and what comes now finds them there.</summary>
+    /// <summary>
+    /// Adopts the current database mapping for later requests. Call this only while the plan holds no keys.
+    /// </summary>
     internal void RefreshMapping() => Databases = CurrentMapping(Session);
 
-    /// <summary>Sends a publication.</summary>
+    /// <summary>Sends a PUBLISH request to the broker, and returns its part number.</summary>
     internal int SendToBroker(Request request)
     {
         int part = Count(request);
@@ -194,7 +229,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         return part;
     }
 
-    /// <summary>Sends a request that has its kind and partition.</summary>
+    /// <summary>Sends a request whose kind and partition are already set, and returns its part number.</summary>
     internal int Send(Request request)
     {
         int part = Count(request);

@@ -33,7 +33,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
         Begin(context, _groups?.Length ?? partitions.Count);
     }
 
-    /// <summary>Receives the reply for this many partitions.</summary>
+    /// <summary>Receives a count that covers the given number of partitions.</summary>
     protected abstract void OnCount(PlanContext context, int partitions, ReadOnlySpan<byte> reply);
 
     protected abstract void OnCounted(PlanContext context);

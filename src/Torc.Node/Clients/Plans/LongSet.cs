@@ -20,7 +20,10 @@ internal sealed class LongSet : CommandPlan
     private int _cut, _inFlightMax;
     private bool _isWriting;
 
-    /// <summary>Looks at a command that may not fit a record, and makes it this plan if it is one for that. False, with the error written: it has an argument that nothing can store.</summary>
+    /// <summary>
+    /// Checks a command that may not fit into a log record, and marks it to run as this plan if it is a large SET. If
+    /// an argument is too large to be stored at all, writes the error and returns false.
+    /// </summary>
     public static bool TryAdmit(Session session, Request request, ByteWriter reply)
     {
         CommandBuffer arguments = request.Arguments;

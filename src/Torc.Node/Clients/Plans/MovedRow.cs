@@ -18,7 +18,9 @@ internal sealed class MovedRow
     private readonly ulong _actor;
     private readonly bool _isManifest;
 
-    /// <summary>Something new, without a deadline. Kind None: nothing, for a key that is to go.</summary>
+    /// <summary>
+    /// Creates a new value without an expiry time. The kind None means that the destination key is to be deleted.
+    /// </summary>
     public MovedRow(RowKind kind, ReadOnlySpan<byte> value) => (Kind, _value) = (kind, value.ToArray());
 
     private MovedRow(MovedRow other, ReadOnlySpan<byte> value)
@@ -36,19 +38,24 @@ internal sealed class MovedRow
 
     public RowKind Kind { get; }
 
-    /// <summary>Of the row when it was read.</summary>
+    /// <summary>The version of the source row when it was read.</summary>
     public Version Version => new(_stamp, _actor);
 
-    /// <summary>A string's bytes, or packed elements.</summary>
+    /// <summary>The bytes of a string, or the serialized elements of a collection.</summary>
     public ReadOnlySpan<byte> Value => _value;
 
-    /// <summary>The same with another value; it ends when this one does.</summary>
+    /// <summary>Returns a row with another value, but the same type and expiry time.</summary>
     public MovedRow With(ReadOnlySpan<byte> value) => new(this, value);
 
     public bool HasSameValue(MovedRow other) => Kind == other.Kind && Value.SequenceEqual(other.Value);
 
-    /// <summary>Asks for a row to move. Never below a quorum: what is moved must be what was acknowledged. A long one comes as a stub where its parts can follow (<see cref="TransactionChunks"/>).</summary>
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), takesStub: context.IsOwnTransaction);
+    /// <summary>
+    /// Requests the row to move. It reads at least a quorum, so that it sees every acknowledged write. A large value is
+    /// returned as a chunk manifest if the transaction can copy its chunks separately
+    /// (<see cref="TransactionChunks"/>).
+    /// </summary>
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key) =>
+        Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), takesStub: context.IsOwnTransaction);
 
     public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool takesStub = false)
     {
@@ -60,7 +67,7 @@ internal sealed class MovedRow
         context.Issue(request);
     }
 
-    /// <summary>What was answered; null when there is no such key.</summary>
+    /// <summary>Parses the reply to <c>torc.row</c>. Returns null if the key does not exist.</summary>
     public static MovedRow? From(ReadOnlySpan<byte> reply)
     {
         if (ReplyReader.IsNull(reply))
@@ -70,7 +77,10 @@ internal sealed class MovedRow
         return new MovedRow(ref reader);
     }
 
-    /// <summary>Writes the row, with its deadline, to another key; <paramref name="onlyIfMissing"/>: answers null when that key exists.</summary>
+    /// <summary>
+    /// Writes the value and its expiry time to another key. With <paramref name="onlyIfMissing"/>, the request's reply
+    /// is null if that key exists.
+    /// </summary>
     public void Put(PlanContext context, ReadOnlySpan<byte> key, byte keyspace, bool onlyIfMissing)
     {
         string set = context.Session.View.Map!.Level < ClusterLevel.Publications ? "set" : InternalCommands.Set;

@@ -1,6 +1,8 @@
 namespace Torc.Node.Clients.Plans;
 
-/// <summary>Stores replies that arrive in any order in one buffer, and returns them by part number.</summary>
+/// <summary>
+/// Buffers the replies to a command's sub-requests (parts), which arrive in any order, and returns them by part number.
+/// </summary>
 internal sealed class PartReplies(int count)
 {
     private readonly ByteWriter _bytes = new();
@@ -18,6 +20,6 @@ internal sealed class PartReplies(int count)
         _bytes.Write(reply);
     }
 
-    /// <summary>Gives the buffer back.</summary>
+    /// <summary>Returns the buffer to its pool.</summary>
     public void Release() => _bytes.Dispose();
 }

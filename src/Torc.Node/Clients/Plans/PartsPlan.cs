@@ -34,7 +34,7 @@ internal abstract class PartsPlan : CommandPlan
         _answered++;
         if (ReplyReader.IsError(reply) && !IsExpectedError(reply))
         {
-            // A write whose outcome is not known for one part was not refused, whatever the others say.
+            // TIMEOUT takes precedence over other errors, because the part that timed out may have been applied.
             if (_error is null || (reply.StartsWith("-TIMEOUT"u8) && !_error.AsSpan().StartsWith("TIMEOUT"u8)))
                 _error = ReplyReader.ErrorText(reply).ToArray();
         }
@@ -60,13 +60,18 @@ internal abstract class PartsPlan : CommandPlan
 
     protected abstract void Issue(PlanContext context, int part);
 
-    /// <summary>A part was answered without an error; the plan may finish early.</summary>
+    /// <summary>Called when a part has succeeded. The plan may finish early.</summary>
     protected abstract void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply);
 
-    /// <summary>Every part of the phase was answered: begin another phase, or write the reply and finish.</summary>
+    /// <summary>
+    /// Called when every part of the phase has succeeded. It must begin another phase, or write the reply and finish.
+    /// </summary>
     protected abstract void OnAllDone(PlanContext context);
 
-    /// <summary>Errors that are answers to this command.</summary>
+    /// <summary>
+    /// Whether an error is a normal result that should be passed to <see cref="OnPart"/> instead of failing the
+    /// command.
+    /// </summary>
     protected virtual bool IsExpectedError(ReadOnlySpan<byte> reply) => false;
 
     private void Advance(PlanContext context)

@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Plans;
 
-/// <summary>A keyspace notification for a command that ran as a plan.</summary>
+/// <summary>A keyspace notification for a command that ran as several requests (a <see cref="CommandPlan"/>).</summary>
 /// <param name="Name">One of <see cref="KeyEvents"/>.</param>
 /// <param name="KeyAt">The index of the key among the command's arguments.</param>
 /// <param name="Database">Null for the connection's database.</param>
@@ -36,7 +36,9 @@ internal static class PlanEvents
         }
     }
 
-    /// <summary>The notification with the command's own name, for its first key: SUNIONSTORE, for example.</summary>
+    /// <summary>
+    /// Returns a notification for the command's first key that is named after the command, as for SUNIONSTORE.
+    /// </summary>
     public static PlanEvent[] OnFirstKey(Request call) => [new(call.Spec.Name, KeyAt: 1)];
 
     /// <summary>The index of an option that takes a value, or -1. The last occurrence wins, as in Redis.</summary>

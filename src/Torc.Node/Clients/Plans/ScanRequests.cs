@@ -15,16 +15,18 @@ internal static class ScanRequests
     /// <summary>Each request copies and prepares its pattern, so a longer pattern is left to the caller.</summary>
     private const int PatternBytesMax = 4 << 10;
 
-    /// <summary>In place of a kind: also lists keys that are live on one replica and deleted on another.</summary>
+    /// <summary>
+    /// Passed instead of a type filter to also list keys that are live on one replica and deleted on another.
+    /// </summary>
     public static ReadOnlySpan<byte> OnAnyReplica => "any"u8;
 
-    /// <param name="context">Of the plan.</param>
-    /// <param name="partition">Whose keys.</param>
-    /// <param name="from">The least hash.</param>
-    /// <param name="budget">About how many records are looked at.</param>
-    /// <param name="kind">Only keys of this kind; null for all.</param>
+    /// <param name="context">The context of the plan that issues the request.</param>
+    /// <param name="partition">The partition to scan.</param>
+    /// <param name="from">The key hash at which to start.</param>
+    /// <param name="budget">The approximate number of records to examine.</param>
+    /// <param name="kind">The type of the keys to list, or null for all types.</param>
     /// <param name="pattern">A filter, or empty. The reply may have other keys too, so the caller must filter.</param>
-    /// <returns>The part number.</returns>
+    /// <returns>The request's sequence number within the plan.</returns>
     public static int Issue(PlanContext context, int partition, ulong from, int budget, int? kind = null, ReadOnlySpan<byte> pattern = default)
     {
         if (pattern.Length > PatternBytesMax)

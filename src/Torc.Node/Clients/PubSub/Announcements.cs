@@ -1,9 +1,9 @@
-// Tells other nodes which topics have subscribers here, so that they send a publication only to the nodes that need it,
-// and PUBLISH can count the receivers without asking.
+// Announces to other nodes which topics (channels and patterns) have subscribers here, so that they send a publication
+// only to the nodes that need it, and PUBLISH can count the receivers without a round trip. Announcements are numbered:
 //
-//   a topic's subscriber count changes   Interest n       -> every linked member   all changes of a turn together
-//   the member has processed it          InterestHeard n  <-
-//   a link opens                         Interest n       -> that member           all topics, with "begins" set
+//   subscriber counts change      announcement n   -> every linked member   the changed topics, in one batch
+//   the member has processed it   acknowledgment n <-
+//   a link opens                  announcement n   -> that member           all topics, replacing earlier counts
 //
 // The Broker confirms a subscription when every member that is up has acknowledged it, so the subscriber receives
 // everything that is published afterward on any node. Broadcasting each PUBLISH, as Redis Cluster does, would cost one
@@ -23,22 +23,25 @@ internal sealed class Announcements(Topics topics)
 {
     private const int MessageBytesMax = 64 * 1024;
 
-    /// <summary>What a member was told since its link opened.</summary>
+    /// <summary>
+    /// Whether a member has been sent the full topic list since its link opened, and the last announcement that it has
+    /// acknowledged.
+    /// </summary>
     private readonly record struct Listener(bool IsTold, ulong Heard);
 
     private readonly SortedDictionary<ushort, Listener> _listeners = [];
-    private readonly List<ushort> _uninformed = []; // listeners that were told nothing yet
+    private readonly List<ushort> _uninformed = []; // members that have not been sent the full list yet
     private readonly Dictionary<ushort, int> _linkNumbers = []; // see ClosingLinks
     private readonly List<Topic> _changed = [];
     private int _announcedTopics;
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Whether any topic is announced as having subscribers here. Thread-safe.</summary>
     public bool HasTopics => Volatile.Read(ref _announcedTopics) > 0;
 
-    /// <summary>Of the last announcement.</summary>
+    /// <summary>The sequence number of the last announcement.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>A topic may have another number of subscribers than others were told.</summary>
+    /// <summary>Records that a topic's subscriber count may differ from the announced count.</summary>
     public void Note(Topic topic)
     {
         if (topic.IsDirty)
@@ -62,7 +65,7 @@ internal sealed class Announcements(Topics topics)
         _uninformed.Remove(node);
     }
 
-    /// <summary>The last one that a node has heard since its link opened; 0: none.</summary>
+    /// <summary>Returns the last announcement that a node has acknowledged since its link opened, or 0.</summary>
     public ulong AcknowledgedBy(ushort node) => _listeners.GetValueOrDefault(node).Heard;
 
     public void OnAcknowledged(ushort node, ulong number)
@@ -71,7 +74,10 @@ internal sealed class Announcements(Topics topics)
             _listeners[node] = listener with { Heard = number };
     }
 
-    /// <summary>Every peer that is up and not stalled has acknowledged the announcement on a lasting link.</summary>
+    /// <summary>
+    /// Whether every peer that is up and not stalled has acknowledged the announcement, on a link that is not being
+    /// closed.
+    /// </summary>
     public bool IsAcknowledged(ulong number, ClusterView view, ClosingLinks closing)
     {
         if (!IsSupported(view))
@@ -90,7 +96,9 @@ internal sealed class Announcements(Topics topics)
         return true;
     }
 
-    /// <summary>The end of a turn: what changed in it is told, and topics that nobody wants any more are forgotten.</summary>
+    /// <summary>
+    /// Announces the pending changes and removes unused topics. The broker calls this after each batch of inputs.
+    /// </summary>
     public void Send(ClusterView view, Outbox outbox)
     {
         if (_changed.Count > 0)
@@ -128,7 +136,10 @@ internal sealed class Announcements(Topics topics)
         _changed.Clear();
     }
 
-    /// <summary>In several messages when it is much; the last one is to be answered.</summary>
+    /// <summary>
+    /// Writes an announcement, split into several messages if it is large. Only the last message asks for an
+    /// acknowledgment.
+    /// </summary>
     private void Write(PeerBuffer to, Topic[] told, bool begins)
     {
         for (int next = 0; next < told.Length; begins = false)

@@ -1,6 +1,6 @@
-// Cluster-wide publish and subscribe. Like a shard, the broker is a state machine that runs in turns. Its input is
-// requests from sessions (BrokerCalls) and messages from other brokers, and its output is replies, messages for
-// subscribers, and peer frames.
+// Cluster-wide publish and subscribe. Like a shard, the broker is a state machine that runs in turns, each of which
+// handles a batch of inputs. Its input is requests from sessions (BrokerCalls) and messages from other brokers. Its
+// output, which it writes to an Outbox, is replies, messages for subscribers, and peer frames.
 //
 //   PUBLISH at node 1 -> the subscribers at node 1
 //                     -> a Publication to each node that has announced subscribers (Announcements) -> its subscribers
@@ -20,14 +20,21 @@ namespace Torc.Node.Clients.PubSub;
 
 public sealed class Broker
 {
-    /// <summary>A subscription is confirmed after this time though a node that is up has not said that it heard of it.</summary>
+    /// <summary>A subscription is confirmed after this time even if a live node has not acknowledged it.</summary>
     private const int ConfirmWithinMs = 1_000;
 
-    /// <summary>Names that one connection may be subscribed to, in bytes.</summary>
+    /// <summary>
+    /// The maximum total size of the channel names and patterns that one connection may subscribe to.
+    /// </summary>
     internal const long NameBytesMax = 64 << 20;
 
-    /// <summary>A SUBSCRIBE that other nodes are told of: its topics count it already, and it gets nothing from them yet. Or a CLIENT TRACKING ON.</summary>
-    private readonly record struct Entry(Request Request, Subscriber Subscriber, Topic[] Topics, ulong Number = 0, long DeadlineMicros = 0, Tracking? Tracking = null)
+    /// <summary>
+    /// A SUBSCRIBE or CLIENT TRACKING ON that is waiting for other nodes to acknowledge it. Its topics already count
+    /// it, but it receives no messages yet.
+    /// </summary>
+    private readonly record struct Entry(
+        Request Request, Subscriber Subscriber, Topic[] Topics,
+        ulong Number = 0, long DeadlineMicros = 0, Tracking? Tracking = null)
     {
         public EarlyMessages Early { get; } = new();
     }
@@ -41,7 +48,7 @@ public sealed class Broker
     private readonly Revocations _revocations;
     private readonly SubscriptionMemory _memory = new();
     private readonly Queue<Entry> _entries = new();
-    private readonly List<Entry> _newEntries = []; // of this turn
+    private readonly List<Entry> _newEntries = []; // added in this turn
     private readonly List<Topic> _matches = [];
     private readonly List<ushort> _nodes = [];
     private readonly int[] _wantedHere = new int[3]; // topics with subscribers of this node, by kind
@@ -71,16 +78,16 @@ public sealed class Broker
 
     internal Outbox Outbox { get; private set; } = null!;
 
-    /// <summary>How many topics of a kind have subscribers of this node. Read from anywhere.</summary>
+    /// <summary>Returns the number of topics of a kind that have local subscribers. Thread-safe.</summary>
     public int CountOf(TopicKind kind) => Volatile.Read(ref _wantedHere[(int)kind]);
 
-    /// <summary>What is to be told of changes of keys. Read from anywhere.</summary>
+    /// <summary>The kinds of key events that shards must report. Thread-safe.</summary>
     internal KeyEventKinds WantedEvents => _notifications.Wanted | _tracker.Wanted;
 
-    /// <summary>The same.</summary>
+    /// <summary>The sequence numbers of key changes, for CLIENT TRACKING. Thread-safe.</summary>
     internal ChangeNumbers Changes => _tracker.Numbers;
 
-    /// <summary>The same.</summary>
+    /// <summary>The CLIENT TRACKING statistics. Thread-safe.</summary>
     public TrackingCounts Tracked => _tracker.Counts;
 
     public void BeginTurn(Instant now, Outbox outbox)
@@ -91,7 +98,9 @@ public sealed class Broker
         _revocations.Refresh();
     }
 
-    /// <summary>Tells other nodes what changed, and confirms subscriptions of which they know.</summary>
+    /// <summary>
+    /// Announces subscription changes to other nodes, and confirms the subscriptions that they have acknowledged.
+    /// </summary>
     public void EndTurn()
     {
         ulong announced = _announcements.Number;
@@ -109,10 +118,12 @@ public sealed class Broker
         _topics.Receivers.EndTurn(_topics.Of(TopicKind.Pattern));
     }
 
-    /// <summary>A request of this node's own client.</summary>
+    /// <summary>Runs a request from a client of this node.</summary>
     public void Execute(Request request) => request.Spec.OnBroker!(this, request);
 
-    /// <summary>A connection ended or was reset; requests of it that came before have run.</summary>
+    /// <summary>
+    /// Removes a subscriber whose connection was closed or reset. Its earlier requests have already run.
+    /// </summary>
     public void Leave(Subscriber subscriber)
     {
         subscriber.HasLeft = true;
@@ -122,7 +133,9 @@ public sealed class Broker
             RemoveSubscription(subscriber, topic);
     }
 
-    /// <summary>Shards of this node acknowledged changes: see <see cref="KeyEventRecord"/>.</summary>
+    /// <summary>
+    /// Processes the <see cref="KeyEventRecord"/>s that this node's shards and sessions have reported.
+    /// </summary>
     public void OnKeyEvents(ReadOnlySpan<byte> records)
     {
         for (var reader = new ByteReader(records); reader.Remaining > 0;)
@@ -156,7 +169,7 @@ public sealed class Broker
         _tracker.InvalidateAll();
     }
 
-    /// <summary>A node that was behind was not sent all that was published, and is to be sent messages again.</summary>
+    /// <summary>Called when a lagging node, for which publications were dropped, accepts messages again.</summary>
     public void OnMissed(ushort node) => _tracker.OnMissed(node);
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
@@ -181,7 +194,10 @@ public sealed class Broker
         _tracker.Tick();
     }
 
-    /// <summary>SUBSCRIBE and its kin: <see cref="EndTurn"/> confirms it when other nodes know.</summary>
+    /// <summary>
+    /// Handles SUBSCRIBE and its variants. <see cref="EndTurn"/> confirms the subscription once the other nodes have
+    /// acknowledged it.
+    /// </summary>
     internal void Subscribe(Request request, TopicKind kind)
     {
         if (SubscriberOf(request) is not { } subscriber)
@@ -228,9 +244,12 @@ public sealed class Broker
         return bytes;
     }
 
-    /// <summary>CLIENT TRACKING, whose options are in order. ON is confirmed as a subscription is.</summary>
+    /// <summary>
+    /// Handles CLIENT TRACKING, whose options are already validated. Like a subscription, ON is confirmed once the
+    /// other nodes have acknowledged it.
+    /// </summary>
     /// <param name="request">The command.</param>
-    /// <param name="tracking">What is to be; null: nothing.</param>
+    /// <param name="tracking">The new options, or null to turn tracking off.</param>
     internal void Track(Request request, Tracking? tracking)
     {
         if (SubscriberOf(request) is not { } subscriber)
@@ -246,7 +265,9 @@ public sealed class Broker
         EndReply(request);
     }
 
-    /// <summary>UNSUBSCRIBE and its kin: from what is named, or from all of the kind.</summary>
+    /// <summary>
+    /// Handles UNSUBSCRIBE and its variants. Without arguments, it ends all subscriptions of the given kind.
+    /// </summary>
     internal void Unsubscribe(Request request, TopicKind kind)
     {
         if (SubscriberOf(request) is not { } subscriber)
@@ -271,7 +292,7 @@ public sealed class Broker
         EndReply(request);
     }
 
-    /// <summary>PUBLISH and SPUBLISH: the reply says how many subscribers get it, as far as this node knows.</summary>
+    /// <summary>Handles PUBLISH and SPUBLISH. The reply is the number of receivers that this node knows of.</summary>
     internal void Publish(Request request, TopicKind kind)
     {
         ReadOnlySpan<byte> channel = request.Arguments[1], payload = request.Arguments[2];
@@ -284,7 +305,7 @@ public sealed class Broker
         FanOut(kind, channel, payload);
     }
 
-    /// <summary>Where to write the reply to a request; <see cref="EndReply"/> sends it.</summary>
+    /// <summary>Returns the buffer for the reply to a request. <see cref="EndReply"/> sends the reply.</summary>
     internal ByteWriter BeginReply()
     {
         _replyStart = Outbox.ReplyBytes.Length;
@@ -307,10 +328,15 @@ public sealed class Broker
         _announcements.Note(topic);
     }
 
-    /// <summary>A message for one subscriber, that it gets between its replies. Written as a push of RESP3: the session makes it what its client speaks.</summary>
+    /// <summary>
+    /// Queues a message that a subscriber receives between its replies. It is encoded as a RESP3 push, which the
+    /// session converts for RESP2 clients.
+    /// </summary>
     internal void Push(Subscriber to, Range head, Range rest = default) => Outbox.Deliveries.Add(new Delivery(to.Session, null, to, head, rest));
 
-    /// <summary>Null when the connection has ended meanwhile: nobody waits for an answer.</summary>
+    /// <summary>
+    /// Returns the subscriber that sent a request, or null if its connection has closed and needs no reply.
+    /// </summary>
     internal static Subscriber? SubscriberOf(Request request) => request.Session!.Broker.Subscriber;
 
     private void Forget(ushort node)
@@ -364,7 +390,7 @@ public sealed class Broker
         FanOut(TopicKind.Channel, name, payload);
     }
 
-    /// <summary>To the subscribers of <see cref="_matches"/>, here and elsewhere.</summary>
+    /// <summary>Sends a publication to the local and remote subscribers of <see cref="_matches"/>.</summary>
     private void FanOut(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
     {
         Deliver(channel, payload);
@@ -421,7 +447,9 @@ public sealed class Broker
         return true;
     }
 
-    /// <summary>For those who are about to get a topic, and whom the sender counts.</summary>
+    /// <summary>
+    /// Buffers a message for the unconfirmed subscriptions that the sending node already counts as receivers.
+    /// </summary>
     private void BufferEarly(ushort from, Topic topic, byte[] channel, byte[] payload)
     {
         foreach (Entry entry in _entries.Where(entry => entry.Number <= _announcements.AcknowledgedBy(from) && entry.Topics.Contains(topic)))

@@ -23,7 +23,7 @@ internal static class Confirmations
         to.Integer(count);
     }
 
-    /// <summary>An answer to a client that was subscribed to nothing of the kind.</summary>
+    /// <summary>Writes the UNSUBSCRIBE reply for a client that had no subscriptions of this kind.</summary>
     public static void LeftNothing(ByteWriter to, TopicKind kind, int count, RespProtocol protocol)
     {
         BeginLeft(to, kind, protocol);
@@ -31,7 +31,10 @@ internal static class Confirmations
         to.Integer(count);
     }
 
-    /// <summary>A message, as a push of RESP3: what it says of the topic by which its subscriber gets it.</summary>
+    /// <summary>
+    /// Writes the start of a message as a RESP3 push. This part depends on the channel or pattern that the client
+    /// subscribed to.
+    /// </summary>
     public static void BeginMessage(ByteWriter to, Topic topic)
     {
         to.PushHeader(topic.Kind == TopicKind.Pattern ? 4 : 3, RespProtocol.Resp3);
@@ -40,7 +43,7 @@ internal static class Confirmations
             to.Bulk(topic.Name);
     }
 
-    /// <summary>The rest, which is the same for all topics.</summary>
+    /// <summary>Writes the rest of a message, which is the same for all subscribers.</summary>
     public static void EndMessage(ByteWriter to, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
     {
         to.Bulk(channel);

@@ -7,7 +7,10 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 internal sealed class EarlyMessages
 {
-    /// <summary>With more, the subscription is confirmed without waiting for the remaining nodes.</summary>
+    /// <summary>
+    /// If the buffered messages exceed this size, the subscription is confirmed without waiting for the remaining
+    /// nodes.
+    /// </summary>
     private const long BytesMax = 1 << 20;
 
     private const int OverheadBytes = 64;

@@ -13,14 +13,14 @@ namespace Torc.Node.Clients.PubSub;
 internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcements announcements)
 {
     private readonly ByteWriter _channel = new();
-    private Topic? _own; // while the setting asks for anything
+    private Topic? _own; // announces this node's setting; null while the setting is empty
     private KeyEventKinds _asked;
     private int _elsewhere;
 
-    /// <summary>What some node wants to be told. Read from anywhere.</summary>
+    /// <summary>The kinds of events that are enabled on any node. Thread-safe.</summary>
     public KeyEventKinds Wanted => node.Options.KeyEvents | (KeyEventKinds)Volatile.Read(ref _elsewhere);
 
-    /// <summary>The beginning of a turn: the setting may be another one.</summary>
+    /// <summary>Announces the setting if it has changed. The broker calls this before each batch of inputs.</summary>
     public void Refresh()
     {
         if (node.Options.KeyEvents == _asked)
@@ -39,7 +39,9 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
         announcements.Note(_own);
     }
 
-    /// <summary>What other nodes want may have changed.</summary>
+    /// <summary>
+    /// Recomputes the kinds of events that other nodes have enabled, after their announcements changed.
+    /// </summary>
     public void OnInterest()
     {
         int wanted = 0;
@@ -51,7 +53,10 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
         Volatile.Write(ref _elsewhere, wanted);
     }
 
-    /// <summary>Names the channels of an event, one after the other, and what is published there.</summary>
+    /// <summary>
+    /// Builds the channel name and payload of an event's keyspace or keyevent notification. Returns false if that form
+    /// of notification is disabled.
+    /// </summary>
     public bool TryName(in KeyEventRecord happened, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
     {
         bool isByKey = channel == KeyEventKinds.ToKeys;

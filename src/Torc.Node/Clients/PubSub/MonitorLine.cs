@@ -12,7 +12,10 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 internal static class MonitorLine
 {
-    /// <summary>A connection begins with a command. Those of administrators are not shown, as in Redis; EXEC is when the commands before it are.</summary>
+    /// <summary>
+    /// Reports a command that is starting. As in Redis, administrative commands are not shown. EXEC is reported later,
+    /// after the commands that it runs.
+    /// </summary>
     public static void OnStart(Session session, Request request)
     {
         CommandSpec spec = request.Spec;
@@ -20,7 +23,7 @@ internal static class MonitorLine
             Write(session.Broker.EventWriter(), session, request);
     }
 
-    /// <summary>Adds it as a <see cref="KeyEventRecord"/>.</summary>
+    /// <summary>Appends the command's line as a <see cref="KeyEventRecord"/> for the broker.</summary>
     public static void Write(ByteWriter to, Session session, Request request, bool isOfScript = false)
     {
         using var line = new ByteWriter();

@@ -12,7 +12,7 @@ internal sealed class Monitors(Broker broker)
     private readonly List<Subscriber> _all = [];
     private bool _areThere;
 
-    /// <summary>Any thread may look.</summary>
+    /// <summary>Whether any connection is monitoring. Thread-safe.</summary>
     public bool AreThere => Volatile.Read(ref _areThere);
 
     public void Add(Request request)

@@ -5,9 +5,10 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// A copy of the broker's subscriber counts that any thread can read without locking or allocating. PUBLISH in a
-/// script needs its reply at once, and often runs in a shard's turn, which cannot wait for the broker. Only the broker
-/// writes here, before the replies of its turn leave, so a confirmed subscription is always counted.
+/// A copy of the broker's subscriber counts that any thread can read without locking or allocating. PUBLISH in a script
+/// needs its reply immediately, and often runs under a shard's lock, where it cannot wait for the broker. Only the
+/// broker writes the counts. It does so before it sends the replies of its turn (a batch of inputs), so a confirmed
+/// subscription is always counted.
 /// </summary>
 internal sealed class ReceiverCounts(ulong seed)
 {

@@ -8,7 +8,8 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 /// <remarks>
 /// A session notices such a change with its next command, but these clients may never send one. The
-/// <see cref="Broker"/> therefore checks before each turn, so nothing that is published after the change reaches them.
+/// <see cref="Broker"/> therefore checks before each batch of inputs, so nothing that is published after the change
+/// reaches them.
 /// </remarks>
 internal sealed class Revocations(TorcNode node, Broker broker)
 {
@@ -31,11 +32,16 @@ internal sealed class Revocations(TorcNode node, Broker broker)
         }
     }
 
-    /// <summary>Also for a new subscription, which may have been admitted under earlier rules.</summary>
+    /// <summary>
+    /// Closes a subscriber's connection if its user may no longer use the topics. New subscriptions are checked too,
+    /// because they may have been admitted under earlier rules.
+    /// </summary>
     public void Review(Subscriber subscriber, IEnumerable<Topic>? topics = null)
     {
         Session session = subscriber.Session;
-        if (session.Login.Following(_users!) is { } user && (user.IsUnrestricted || (topics ?? subscriber.Topics).All(topic => user.MaySubscribe(topic.Kind, topic.Name))))
+        if (session.Login.Following(_users!) is { } user
+            && (user.IsUnrestricted
+            || (topics ?? subscriber.Topics).All(topic => user.MaySubscribe(topic.Kind, topic.Name))))
             return;
         foreach (Topic topic in subscriber.Topics.ToArray())
             broker.RemoveSubscription(subscriber, topic);

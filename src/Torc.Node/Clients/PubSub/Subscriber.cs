@@ -4,8 +4,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// A connection's subscriptions. The <see cref="Broker"/> changes them in its turns, and any thread may read the
-/// counts. After RESET the connection gets a new instance, and messages for the old one are dropped.
+/// A connection's subscriptions. Only the <see cref="Broker"/> changes them, and any thread may read the counts. After
+/// RESET the connection gets a new instance, and messages for the old one are dropped.
 /// </summary>
 public sealed class Subscriber(Session session)
 {
@@ -23,20 +23,20 @@ public sealed class Subscriber(Session session)
 
     public int All => Channels + Patterns + ShardChannels;
 
-    /// <summary>It sent MONITOR.</summary>
+    /// <summary>Whether the connection has sent MONITOR.</summary>
     public bool IsMonitor { get; internal set; }
 
-    /// <summary>It is sent what it did not ask for one by one.</summary>
+    /// <summary>Whether the connection receives unsolicited messages, as a subscriber or a monitor.</summary>
     public bool IsListening => IsMonitor || All > 0;
 
-    /// <summary>Null: it tracks nothing.</summary>
+    /// <summary>The CLIENT TRACKING options, or null if tracking is off.</summary>
     public Tracking? Tracking
     {
         get => Volatile.Read(ref _tracking);
         internal set => Volatile.Write(ref _tracking, value);
     }
 
-    /// <summary>Of all names that it is subscribed to.</summary>
+    /// <summary>The total size of the subscribed channel names and patterns.</summary>
     internal long NameBytes { get; private set; }
 
     /// <summary>The connection has ended or was reset.</summary>
@@ -46,7 +46,7 @@ public sealed class Subscriber(Session session)
 
     internal HashSet<Topic> TopicsOf(TopicKind kind) => _topics[(int)kind];
 
-    /// <summary>What a confirmation of this kind says.</summary>
+    /// <summary>Returns the subscription count to report in a SUBSCRIBE or UNSUBSCRIBE reply of this kind.</summary>
     internal int CountFor(TopicKind kind) => kind == TopicKind.ShardChannel ? ShardChannels : Channels + Patterns;
 
     internal void Add(Topic topic)

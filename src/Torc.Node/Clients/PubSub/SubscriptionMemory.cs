@@ -14,7 +14,10 @@ internal sealed class SubscriptionMemory
 
     public static long BytesOf(ReadOnlySpan<byte> name) => name.Length + OverheadBytes;
 
-    /// <summary>A limit of 0 means none. A command that adds nothing fits even if the limit has been lowered.</summary>
+    /// <summary>
+    /// Whether new subscriptions fit within the limit, where 0 means unlimited. A command that adds nothing fits even
+    /// if the limit has been lowered.
+    /// </summary>
     public bool Fits(long addedBytes, long bytesMax) =>
         bytesMax == 0 || addedBytes == 0 || _bytes + addedBytes <= bytesMax;
 

@@ -16,19 +16,21 @@ internal sealed class Topic(TopicKind kind, byte[] name)
     /// <summary>The name, read as a pattern.</summary>
     public GlobPattern Glob => field ??= new GlobPattern(name);
 
-    /// <summary>Of a shard channel: it has one as a key has.</summary>
+    /// <summary>The hash slot of a shard channel, computed as for a key, or -1 for other kinds.</summary>
     public int Slot { get; } = kind == TopicKind.ShardChannel ? Slots.Of(name) : -1;
 
-    /// <summary>Of this node, in the order in which they came as long as none leaves.</summary>
+    /// <summary>The local subscribers. They enumerate in subscription order as long as none is removed.</summary>
     public HashSet<Subscriber> Subscribers { get; } = [];
 
-    /// <summary>Subscriptions that are not confirmed yet: other nodes hear of them before.</summary>
+    /// <summary>The number of local subscriptions that are waiting for other nodes to acknowledge them.</summary>
     public int PendingCount { get; set; }
 
-    /// <summary>How many subscribers other nodes were told of.</summary>
+    /// <summary>The subscriber count that was last announced to other nodes.</summary>
     public int AnnouncedCount { get; set; }
 
-    /// <summary>It is looked at again at the end of the turn.</summary>
+    /// <summary>
+    /// Whether the topic is queued in <see cref="Announcements"/>, because its count may have changed.
+    /// </summary>
     public bool IsDirty { get; set; }
 
     public int LocalCount => Subscribers.Count + PendingCount;
@@ -54,7 +56,7 @@ internal sealed class Topic(TopicKind kind, byte[] name)
 
     public bool IsWantedBy(ushort node) => _remoteSubscribers.Exists(entry => entry.Node == node);
 
-    /// <summary>Another node has so many subscribers now.</summary>
+    /// <summary>Records the current number of subscribers on another node.</summary>
     public void SetRemoteCount(ushort node, int subscribers)
     {
         int at = _remoteSubscribers.FindIndex(entry => entry.Node == node);

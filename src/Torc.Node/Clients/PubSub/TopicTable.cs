@@ -11,7 +11,7 @@ internal sealed class TopicTable
     private readonly Dictionary<byte[], Topic> _topics;
     private readonly Dictionary<byte[], Topic>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
 
-    /// <param name="kind">Of all topics in it.</param>
+    /// <param name="kind">The kind of the table's topics, such as channel or pattern.</param>
     /// <param name="seed">Differs in each run, so that clients cannot choose names whose hashes collide.</param>
     public TopicTable(TopicKind kind, ulong seed)
     {

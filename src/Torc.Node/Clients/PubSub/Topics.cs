@@ -6,10 +6,14 @@ namespace Torc.Node.Clients.PubSub;
 /// All topics that have subscribers on any node, in one <see cref="TopicTable"/> per kind. Finds the topics that match
 /// a publication.
 /// </summary>
-/// <param name="seed">Of this run.</param>
+/// <param name="seed">The hash seed, which differs each time the node starts.</param>
 internal sealed class Topics(ulong seed)
 {
-    private readonly TopicTable[] _tables = [new(TopicKind.Channel, seed), new(TopicKind.Pattern, seed), new(TopicKind.ShardChannel, seed), new(TopicKind.KeyEvents, seed)];
+    private readonly TopicTable[] _tables =
+    [
+        new(TopicKind.Channel, seed), new(TopicKind.Pattern, seed),
+        new(TopicKind.ShardChannel, seed), new(TopicKind.KeyEvents, seed)
+    ];
 
     public IEnumerable<Topic> All => _tables.SelectMany(static table => table.All);
 
@@ -19,7 +23,10 @@ internal sealed class Topics(ulong seed)
 
     public void RemoveIfUnused(Topic topic) => Of(topic.Kind).RemoveIfUnused(topic);
 
-    /// <summary>Puts whatever gets a publication into <paramref name="matches"/>: the channel, then the patterns that match it.</summary>
+    /// <summary>
+    /// Fills <paramref name="matches"/> with the topics that receive a publication: the channel itself, then the
+    /// matching patterns.
+    /// </summary>
     public void Match(TopicKind kind, ReadOnlySpan<byte> channel, List<Topic> matches)
     {
         matches.Clear();
@@ -34,7 +41,7 @@ internal sealed class Topics(ulong seed)
         }
     }
 
-    /// <summary>What another node told is void.</summary>
+    /// <summary>Discards all subscriber counts that a node has announced.</summary>
     public void Forget(ushort node)
     {
         foreach (Topic topic in All.Where(topic => topic.IsWantedBy(node)).ToArray())

@@ -1,13 +1,13 @@
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// The clients that track key prefixes (CLIENT TRACKING with BCAST). The changes of one turn are batched into one
-/// invalidation message per prefix.
+/// The clients that track key prefixes (CLIENT TRACKING with BCAST). Changes that the broker processes together are
+/// batched into one invalidation message per prefix.
 /// </summary>
-/// <param name="seed">Of this run.</param>
+/// <param name="seed">The hash seed, which differs each time the node starts.</param>
 internal sealed class TrackedPrefixes(ulong seed)
 {
-    /// <summary>Several changed a key in one turn.</summary>
+    /// <summary>Replaces the client ID if several clients changed a key within one batch.</summary>
     public const long SeveralAuthors = -1;
 
     private readonly NameComparer _comparer = new(seed);
@@ -35,9 +35,9 @@ internal sealed class TrackedPrefixes(ulong seed)
         _groups.RemoveAll(static group => group.Clients.Count == 0);
     }
 
-    /// <summary>A key changed.</summary>
-    /// <param name="key">Its name.</param>
-    /// <param name="author">The client of this node that changed it; 0: nobody here.</param>
+    /// <summary>Records that a key has changed.</summary>
+    /// <param name="key">The changed key.</param>
+    /// <param name="author">The ID of the local client that changed the key, or 0 if no local client did.</param>
     public void Note(ReadOnlySpan<byte> key, long author)
     {
         foreach (Group group in _groups)
@@ -49,8 +49,11 @@ internal sealed class TrackedPrefixes(ulong seed)
         }
     }
 
-    /// <summary>What changed since this was called last.</summary>
-    /// <param name="tell">Called for each prefix with its clients, and the keys with their authors.</param>
+    /// <summary>Reports and clears the changes since the last call.</summary>
+    /// <param name="tell">
+    /// Called for each prefix that has changes, with its clients and a map from changed keys to the clients that wrote
+    /// them.
+    /// </param>
     public void Take(Action<IReadOnlyCollection<Subscriber>, Dictionary<byte[], long>> tell)
     {
         foreach (Group group in _groups)

@@ -27,25 +27,33 @@ namespace Torc.Node.Clients.PubSub;
 /// <summary>The part of the broker that serves tracking clients.</summary>
 internal sealed class Tracker
 {
-    /// <summary>Places for the numbers of last changes. Keys that share one may be told to have changed when they have not.</summary>
+    /// <summary>
+    /// The size of the hash table of last-change numbers. Keys that share a slot may cause spurious invalidations.
+    /// </summary>
     private const int ChangePlaces = 1 << 14;
 
-    /// <summary>A flush is many changes: clients are told when no more come, or after so many ticks.</summary>
+    /// <summary>
+    /// A FLUSHDB arrives as many events. Clients are notified once the events stop, or after this many ticks.
+    /// </summary>
     private const int FlushTicksMax = 10;
 
-    /// <summary>Nodes ask others for changes as they ask for events of keys.</summary>
+    /// <summary>
+    /// The internal topic through which a node subscribes to other nodes' writes, as it does for keyspace
+    /// notifications.
+    /// </summary>
     private static readonly byte[] TopicName = Encoding.ASCII.GetBytes(((int)KeyEventKinds.Stored).ToString(CultureInfo.InvariantCulture));
 
     private readonly TorcNode _node;
     private readonly Broker _broker;
     private readonly Announcements _announcements;
-    private readonly Dictionary<long, Subscriber> _clients = []; // by id, with those whose tracking is not confirmed yet
+    // Indexed by client ID. It includes clients whose tracking is not confirmed yet.
+    private readonly Dictionary<long, Subscriber> _clients = [];
     private readonly TrackingTable _table;
     private readonly TrackedPrefixes _prefixes;
     private readonly List<long> _readers = [];
     private readonly long[] _changes = new long[ChangePlaces];
-    private Topic? _own; // while there are clients
-    private long _flushed; // the number of the last flush
+    private Topic? _own; // null while there are no tracking clients
+    private long _flushed; // the change number of the last full invalidation
     private bool _mustAnnounce, _hasFlushed, _mustInvalidateAll, _mayFlushMore;
     private int _flushTicks;
     private ulong _announced;
@@ -61,13 +69,13 @@ internal sealed class Tracker
 
     public ChangeNumbers Numbers { get; } = new();
 
-    /// <summary>Whether this node's shards have to tell on account of its own clients. Read from anywhere.</summary>
+    /// <summary>The events that this node's shards must report for its own tracking clients. Thread-safe.</summary>
     public KeyEventKinds Wanted => (KeyEventKinds)Volatile.Read(ref _wanted);
 
-    /// <summary>Read from anywhere.</summary>
+    /// <summary>The current statistics. Thread-safe.</summary>
     public TrackingCounts Counts => Volatile.Read(ref _counts);
 
-    /// <summary>CLIENT TRACKING ON, before it is confirmed: other nodes are told.</summary>
+    /// <summary>Starts CLIENT TRACKING ON by asking the other nodes to report their writes.</summary>
     public void Begin(Subscriber client)
     {
         _clients[client.Session.Id] = client;
@@ -80,7 +88,10 @@ internal sealed class Tracker
         Volatile.Write(ref _wanted, (int)KeyEventKinds.Stored);
     }
 
-    /// <summary>Other nodes know: from now on the client may keep what it reads.</summary>
+    /// <summary>
+    /// Completes CLIENT TRACKING ON after the other nodes have acknowledged. From now on, the client may cache the keys
+    /// that it reads.
+    /// </summary>
     public void Confirm(Subscriber client, Tracking tracking)
     {
         foreach (byte[] prefix in tracking.Prefixes)
@@ -88,7 +99,7 @@ internal sealed class Tracker
         client.Tracking = tracking with { Since = client.Tracking?.Since ?? Numbers.Next() };
     }
 
-    /// <summary>CLIENT TRACKING OFF, or the client has gone.</summary>
+    /// <summary>Stops tracking for a client, after CLIENT TRACKING OFF or a disconnect.</summary>
     public void End(Subscriber client)
     {
         client.Tracking = null;
@@ -104,7 +115,7 @@ internal sealed class Tracker
         Volatile.Write(ref _wanted, 0);
     }
 
-    /// <summary>Something happened at this node.</summary>
+    /// <summary>Handles a read, write or flush on this node.</summary>
     public void Take(in KeyEventRecord happened)
     {
         switch (happened.Number)
@@ -124,7 +135,7 @@ internal sealed class Tracker
         }
     }
 
-    /// <summary>Something was stored at another node.</summary>
+    /// <summary>Handles a write or flush that another node has reported.</summary>
     public void Take(in PublicationMessage stored)
     {
         if (stored.Payload.IsEmpty)
@@ -133,7 +144,10 @@ internal sealed class Tracker
             InvalidateAll();
     }
 
-    /// <summary>What another node told may have been lost, or very many keys changed: clients are told to forget all, soon.</summary>
+    /// <summary>
+    /// Schedules the invalidation of every client's entire cache, after a flush or when reports from another node may
+    /// have been lost.
+    /// </summary>
     public void InvalidateAll()
     {
         if (_own is null)
@@ -143,14 +157,17 @@ internal sealed class Tracker
         _mustInvalidateAll = _mayFlushMore = true;
     }
 
-    /// <summary>Another node was not sent what was published, and takes messages again.</summary>
+    /// <summary>Makes a lagging node, for which reports were dropped, invalidate all its clients' caches.</summary>
     public void OnMissed(ushort node)
     {
         if (NodesToNotify.Any(wanting => wanting.Node == node))
             WriteFlush(node);
     }
 
-    /// <summary>Another node has heard announcements up to a number. What it stored before is not known here.</summary>
+    /// <summary>
+    /// Called when a node's last acknowledged announcement number advances. If the node has only now learned that it
+    /// must report writes, its earlier writes went unreported, so all caches are invalidated.
+    /// </summary>
     public void OnHeard(ulong before, ulong now)
     {
         if (_own is not null && !_mustAnnounce && before < _announced && now >= _announced)
@@ -173,7 +190,10 @@ internal sealed class Tracker
         _mayFlushMore = false;
     }
 
-    /// <summary>The end of a turn, after <see cref="Announcements.Send"/>.</summary>
+    /// <summary>
+    /// Sends the batched invalidations and enforces the key limit. The broker calls this after each batch of inputs,
+    /// following <see cref="Announcements.Send"/>.
+    /// </summary>
     public void EndTurn()
     {
         if (_mustAnnounce)
@@ -235,7 +255,10 @@ internal sealed class Tracker
 
     private ref long PlaceOf(ReadOnlySpan<byte> key) => ref _changes[StableHash.Hash64(key) % ChangePlaces];
 
-    /// <summary>Who changed the key, and wants not to be told of that, may have kept what it wrote: it is told of the next change.</summary>
+    /// <summary>
+    /// Invalidates a key for the clients that have read it. A NOLOOP client that wrote the key is not notified, but
+    /// stays registered for the next change, because it may have cached the value that it wrote.
+    /// </summary>
     private void InvalidateReaders(ReadOnlySpan<byte> key, long author)
     {
         _readers.Clear();
@@ -312,7 +335,10 @@ internal sealed class Tracker
         return start..bytes.Length;
     }
 
-    /// <summary>Nothing when all are that client's own.</summary>
+    /// <summary>
+    /// Writes the changed keys, except those written by the client <paramref name="without"/>. Returns an empty range
+    /// if no keys remain.
+    /// </summary>
     private Range WriteKeys(Dictionary<byte[], long> changed, long without)
     {
         ByteWriter bytes = _broker.Outbox.ReplyBytes;

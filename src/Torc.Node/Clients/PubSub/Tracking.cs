@@ -8,36 +8,41 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 public sealed record Tracking
 {
-    /// <summary>It is told of all changes of keys that begin with <see cref="Prefixes"/>, whether it has read them or not.</summary>
+    /// <summary>
+    /// BCAST: the client is notified of every change to keys that begin with one of the <see cref="Prefixes"/>, whether
+    /// or not it has read them.
+    /// </summary>
     public bool IsBroadcast { get; init; }
 
-    /// <summary>Only what it reads after CLIENT CACHING YES is remembered.</summary>
+    /// <summary>OPTIN: only reads that follow CLIENT CACHING YES are tracked.</summary>
     public bool OptsIn { get; init; }
 
-    /// <summary>What it reads after CLIENT CACHING NO is not remembered.</summary>
+    /// <summary>OPTOUT: reads that follow CLIENT CACHING NO are not tracked.</summary>
     public bool OptsOut { get; init; }
 
-    /// <summary>It is not told of its own changes, where they are known.</summary>
+    /// <summary>NOLOOP: the client is not notified of writes that are known to be its own.</summary>
     public bool NoLoop { get; init; }
 
-    /// <summary>The id of the connection that is told instead; 0: this one.</summary>
+    /// <summary>REDIRECT: the ID of the connection that receives the invalidations, or 0 for this connection.</summary>
     public long Redirect { get; init; }
 
-    /// <summary>That connection is gone.</summary>
+    /// <summary>Whether the <see cref="Redirect"/> connection has closed.</summary>
     public bool IsBroken { get; init; }
 
-    /// <summary>After the change of this number (<see cref="ChangeNumbers"/>): of what was before it keeps nothing.</summary>
+    /// <summary>
+    /// The change number (<see cref="ChangeNumbers"/>) at which tracking began. The client has cached nothing older.
+    /// </summary>
     internal long Since { get; init; }
 
-    /// <summary>In the order of their bytes; none of them begins with another one, but for the empty one.</summary>
+    /// <summary>The BCAST prefixes in byte order. They do not overlap, except for the empty prefix.</summary>
     public IReadOnlyList<byte[]> Prefixes { get; init; } = [];
 }
 
-/// <summary>How much is tracked at a node.</summary>
-/// <param name="Clients">Connections that track.</param>
-/// <param name="Keys">Keys that somebody has read.</param>
-/// <param name="Items">The same, each as often as it has readers.</param>
-/// <param name="Prefixes">Prefixes that somebody is told of.</param>
+/// <summary>A node's CLIENT TRACKING statistics.</summary>
+/// <param name="Clients">The number of connections with tracking enabled.</param>
+/// <param name="Keys">The number of tracked keys.</param>
+/// <param name="Items">The number of tracked (key, client) pairs.</param>
+/// <param name="Prefixes">The number of distinct BCAST prefixes.</param>
 public sealed record TrackingCounts(int Clients, int Keys, long Items, int Prefixes)
 {
     public static TrackingCounts None { get; } = new(0, 0, 0, 0);

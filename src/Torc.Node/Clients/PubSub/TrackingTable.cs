@@ -4,8 +4,8 @@ namespace Torc.Node.Clients.PubSub;
 /// Records which clients have read which keys, for the <see cref="Tracker"/>. The table is not searched when a client
 /// leaves: its ID stays until the key changes, or until other readers of the key need the space.
 /// </summary>
-/// <param name="seed">Of this run.</param>
-/// <param name="isTracking">Whether a client is still there.</param>
+/// <param name="seed">The seed for hashing and eviction, which differs each time the node starts.</param>
+/// <param name="isTracking">Returns whether the client with a given ID is still tracking.</param>
 internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
 {
     private const int FirstReadersMax = 1;
@@ -36,7 +36,7 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
         Items += key.Count - before;
     }
 
-    /// <summary>Forgets a key, and gives those who have read it.</summary>
+    /// <summary>Removes a key, and returns the IDs of the clients that have read it.</summary>
     public ReadOnlySpan<long> Take(ReadOnlySpan<byte> name)
     {
         if (!_byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out TrackedKey? key))
@@ -50,7 +50,7 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
         return key.Readers;
     }
 
-    /// <summary>Any key, when one has to go. There is one.</summary>
+    /// <summary>Returns a random key to evict. The table must not be empty.</summary>
     public byte[] Choose() => _all[_random.Below(_all.Count)].Name;
 
     public void Clear()

@@ -3,30 +3,47 @@ using Torc.Core.Replication;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>The options of a <see cref="ScatterGatherQuery"/>.</summary>
-/// <param name="TimeoutMs">For all of it.</param>
+/// <param name="TimeoutMs">The time limit for the whole query.</param>
 internal sealed record GatherOptions(int TimeoutMs)
 {
-    /// <summary>What the job is about, where the command's words may mean something else on another node: the revision of an index.</summary>
+    /// <summary>
+    /// A query-specific value that is sent with every shard task, for cases in which the command's arguments could mean
+    /// something else on another node. A search passes its index revision.
+    /// </summary>
     public ulong Subject { get; init; }
 
-    /// <summary>Null: that of the connection.</summary>
+    /// <summary>The consistency level, or null for the connection's read level.</summary>
     public ConsistencyLevel? Level { get; init; }
 
-    /// <summary>In ascending order; null: all.</summary>
+    /// <summary>The partitions to query in ascending order, or null for all.</summary>
     public ushort[]? Partitions { get; init; }
 
-    /// <summary>Of one order. With a limit each shard has one order at a time, so that a node that dies takes little work along.</summary>
+    /// <summary>
+    /// The maximum number of partitions per shard task. With a limit, each shard runs one task at a time, so that
+    /// little work is lost if a node fails.
+    /// </summary>
     public int PartitionsMax { get; init; } = int.MaxValue;
 
-    /// <summary>All replicas get a like part of the work. Otherwise the nearest does it, this node first.</summary>
+    /// <summary>
+    /// Whether to spread the work evenly across all replicas. Otherwise the nearest replica does it, preferably this
+    /// node.
+    /// </summary>
     public bool Spreads { get; init; }
 
-    /// <summary>Copies are compared before the work, not beside it: one more round trip, and no work is done twice.</summary>
+    /// <summary>
+    /// Whether to compare the replicas before computing the result instead of in parallel. This costs one more round
+    /// trip, but no result is computed twice.
+    /// </summary>
     public bool ComparesFirst { get; init; }
 
-    /// <summary>Where the time can be changed, for the error.</summary>
+    /// <summary>
+    /// Text for the timeout error, which usually names the option or setting that controls the limit.
+    /// </summary>
     public string TimeLimit { get; init; } = "TIMEOUT";
 
-    /// <summary>Asked before the job is given to other replicas. True ends it, with <see cref="ScatterGatherQuery.IsOutdated"/>.</summary>
+    /// <summary>
+    /// Called before work is reassigned to other replicas. If it returns true, the query ends with
+    /// <see cref="ScatterGatherQuery.IsOutdated"/> set.
+    /// </summary>
     public Func<bool>? IsOutdated { get; init; }
 }

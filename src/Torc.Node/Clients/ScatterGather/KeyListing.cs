@@ -2,7 +2,7 @@ namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
 /// Lists the rows that a query reads on one replica, so that <see cref="TaskComparison"/> can find the keys on which
-/// replicas differ. Each entry is <c>partition u16 | mark u64 | key blob</c>, where the mark is a hash that differs
+/// replicas differ. Each entry is <c>partition u16 | digest u64 | key blob</c>, where the digest is a hash that differs
 /// when the rows differ.
 /// </summary>
 internal sealed class KeyListing(ByteWriter to)
@@ -14,14 +14,21 @@ internal sealed class KeyListing(ByteWriter to)
         to.WriteBlob(key);
     }
 
-    /// <summary>Appends, as blobs, the keys of some partitions that one listing has and the other has not, or has in another state.</summary>
-    public static void WriteDiffering(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other, ReadOnlySpan<ushort> partitions, HashSet<ulong> written, ByteWriter keys)
+    /// <summary>
+    /// Appends, as length-prefixed blobs, the keys of the given partitions that are in only one listing or have
+    /// different digests.
+    /// </summary>
+    public static void WriteDiffering(
+        ReadOnlySpan<byte> one, ReadOnlySpan<byte> other, ReadOnlySpan<ushort> partitions,
+        HashSet<ulong> written, ByteWriter keys)
     {
         WriteLacking(one, other, partitions, written, keys);
         WriteLacking(other, one, partitions, written, keys);
     }
 
-    private static void WriteLacking(ReadOnlySpan<byte> having, ReadOnlySpan<byte> lacking, ReadOnlySpan<ushort> partitions, HashSet<ulong> written, ByteWriter keys)
+    private static void WriteLacking(
+        ReadOnlySpan<byte> having, ReadOnlySpan<byte> lacking, ReadOnlySpan<ushort> partitions,
+        HashSet<ulong> written, ByteWriter keys)
     {
         HashSet<ulong> marks = [];
         for (var from = new ByteReader(lacking); TryRead(ref from, out _, out ulong mark, out _);)

@@ -16,12 +16,12 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
 {
     private const int ReadsAtOnceMax = 128;
 
-    /// <summary>Each with the version that its read found; none for a key that is not there.</summary>
+    /// <summary>The finished reads, each with the version that it found, which is None for a missing key.</summary>
     private readonly List<(Request Read, Version Found)> _answered = [];
     private int _inFlight;
     private bool _waits;
 
-    /// <summary>Why this copy may still be behind; null when it is not.</summary>
+    /// <summary>The error that explains why this replica may still be stale, or null if the repair succeeded.</summary>
     public string? Refusal { get; private set; }
 
     private Shard Shard => job.Shard;
@@ -53,7 +53,9 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             Shard.Park(run, PendingIoWait.ForOthers.Cold);
     }
 
-    /// <summary>See <see cref="InternalCommands.Head"/>.</summary>
+    /// <summary>
+    /// Extracts the version from the last two fields of an <see cref="InternalCommands.Head"/> reply.
+    /// </summary>
     private static Version VersionIn(ReadOnlySpan<byte> reply)
     {
         var head = new ReplyReader(reply);
@@ -62,7 +64,9 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
         return new Version(head.BulkNumber(), head.BulkNumber());
     }
 
-    /// <summary>Begins the reads of the keys from a place on; where the next ones are.</summary>
+    /// <summary>
+    /// Starts a batch of reads at an offset in the task's key list, and returns the offset of the next batch.
+    /// </summary>
     private int Read(int at)
     {
         CommandSpec spec = Shard.Commands.Find(InternalCommands.Head)!;
@@ -70,7 +74,15 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
         _waits = false;
         for (int begun = 0; begun < ReadsAtOnceMax && keys.Remaining > 0 && Refusal is null; begun++)
         {
-            var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = job.Keyspace, ReadLevel = level, Protocol = RespProtocol.Resp2, Owner = this };
+            var request = new Request
+            {
+                Spec = spec,
+                Kind = spec.Kind,
+                Keyspace = job.Keyspace,
+                ReadLevel = level,
+                Protocol = RespProtocol.Resp2,
+                Owner = this
+            };
             request.Arguments.Add(spec.NameBytes);
             request.Arguments.Add(keys.ReadBlob());
             request.RouteByKey(1, Shard.View.Map!);
@@ -85,7 +97,10 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
         return job.CurrentTask.Keys.Length - keys.Remaining;
     }
 
-    /// <summary>Not null: the disk has to be read first.</summary>
+    /// <summary>
+    /// Checks that the local row is as new as the version that the read found. Returns the disk read to wait for if the
+    /// row is not in memory, and otherwise null.
+    /// </summary>
     private ColdRead? Verify(Request read, Version found)
     {
         var key = new RecordKey(read.Keyspace, read.Partition, read.KeyHash, read.Key);

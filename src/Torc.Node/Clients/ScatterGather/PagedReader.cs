@@ -15,12 +15,13 @@ namespace Torc.Node.Clients.ScatterGather;
 internal readonly record struct PagedRead(PendingIoWait? Wait, string? Error);
 
 /// <summary>
-/// Lets jobs and indexes read the elements of a loaded row, which may be paged. Any read of a paged row can fault, and
-/// outside of a command handler nothing else catches that. A reader remembers the faults of one row at a time.
+/// Lets shard tasks and indexes read the elements of a loaded row, which may be paged (stored as a tree whose nodes may
+/// be on disk). Any read of a paged row can throw a page fault, and outside of a command handler nothing else catches
+/// it. A reader remembers the faults of one row at a time.
 /// </summary>
 /// <remarks>
-/// A fault stops the visit at an arbitrary element, so the visit must be safe to repeat. Unless the row has been read,
-/// its view is no longer valid after the call.
+/// A fault interrupts the visit callback at an arbitrary element, so the callback must be safe to repeat. Unless the
+/// attempt succeeds, the row's view is invalid after the call.
 /// </remarks>
 internal sealed class PagedReader(Shard shard, string tooLargeRemedy = PagedReader.ExcludeKey)
 {
@@ -38,8 +39,8 @@ internal sealed class PagedReader(Shard shard, string tooLargeRemedy = PagedRead
         $"the value of '{ArgumentText.Text(key[..Math.Min(key.Length, ShownKeyBytesMax)])}'";
 
     /// <summary>
-    /// For code that runs in the middle of a write, and so can neither wait nor start a read. Returns false if the
-    /// visit needs a node that is not in memory.
+    /// Runs a visit in the middle of a write, where the caller can neither wait nor start a disk read. Returns false if
+    /// the visit needs a tree node that is not in memory.
     /// </summary>
     public static bool TryReadNow(Shard shard, ReadOnlySpan<byte> key, scoped in RowView row, RowVisit visit) =>
         Attempt(shard, default, key, row, visit) is null;

@@ -19,7 +19,7 @@ internal sealed class PartitionSurvey
     private const int PartitionsPerShardMin = 4;
 
     private readonly PlanContext _context;
-    private readonly Dictionary<int, ushort> _awaited = []; // the node of each part
+    private readonly Dictionary<int, ushort> _awaited = []; // maps each pending request's number to its node
     private readonly ushort[] _occupied; // by partition: one bit for each keyspace
     private readonly long _deadlineMicros;
     private bool _hasFailed;

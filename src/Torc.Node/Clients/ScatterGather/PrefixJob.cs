@@ -10,27 +10,36 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </summary>
 internal abstract class PrefixJob : ShardJob
 {
-    /// <summary>A longer row is taken in a step of its own.</summary>
+    /// <summary>A row that is longer than this is processed in a separate step.</summary>
     private const int ShortRowBytesMax = 8 << 10;
 
     private readonly Queue<byte[]> _longKeys = [];
 
     protected abstract byte[] Prefix { get; }
 
-    /// <summary>It wants no more rows.</summary>
+    /// <summary>Whether the subclass has all the rows that it needs, so that the scan can stop.</summary>
     protected virtual bool IsFull => false;
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys) => ListRows(Prefix, keys);
 
     protected abstract bool Wants(RowKind kind);
 
-    /// <summary>Must not call the store, and must leave no trace if a page fault interrupts it.</summary>
+    /// <summary>
+    /// Processes one row. It must not call the store, and must have no effect if it is interrupted by a fault on a
+    /// collection page that is on disk.
+    /// </summary>
     protected abstract void Take(ReadOnlySpan<byte> key, in RowView row);
 
-    /// <summary>What follows "the value of this key" in the error about a row that is too long; null when it is not.</summary>
+    /// <summary>
+    /// If a row of this size is too large, returns the error text that follows "the value of 'key'". Otherwise returns
+    /// null.
+    /// </summary>
     protected abstract string? Excess(long bytes);
 
-    /// <summary>Follows each step that may have taken rows. It waits at least once.</summary>
+    /// <summary>
+    /// Runs after each step that may have processed rows. It must yield at least once, so that the shard can do other
+    /// work.
+    /// </summary>
     protected virtual IEnumerable<PendingIoWait> AfterStep() => [PendingIoWait.ForOthers];
 
     protected IEnumerable<PendingIoWait> TakeAll() => Partitions.SelectMany(TakePartition);
@@ -71,7 +80,10 @@ internal abstract class PrefixJob : ShardJob
             _longKeys.Enqueue(key.ToArray());
     }
 
-    /// <summary>Not null: the row has to be read from disk, or loaded from its parts, first.</summary>
+    /// <summary>
+    /// Processes a long row. Returns the I/O to wait for if the row or its chunks must be loaded first, and otherwise
+    /// null.
+    /// </summary>
     private PendingIoWait? TakeLong(ushort partition, byte[] name)
     {
         var key = new RecordKey(Keyspace, partition, name);

@@ -24,12 +24,14 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
 
     public bool IsOver { get; private set; }
 
-    /// <summary>Some record could not be read. Where there are other copies, this one stops counting then.</summary>
+    /// <summary>
+    /// Whether a record was unreadable. If the partition has other replicas, this replica is then no longer in sync.
+    /// </summary>
     public bool MetDamage { get; private set; }
 
     bool IScanVisitor.IsChoosy => true;
 
-    /// <summary>Visits the next range. Not null: the disk has to be read first.</summary>
+    /// <summary>Visits the next range and returns null, or returns the disk read to wait for before retrying.</summary>
     public PendingIoWait? Step(ColdRead? finished)
     {
         _metNews = false;

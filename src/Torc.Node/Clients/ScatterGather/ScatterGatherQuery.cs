@@ -19,7 +19,7 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <summary>Receives the partial result of some partitions. It may keep a reference to the bytes.</summary>
 internal delegate void PartialResultHandler(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial);
 
-/// <summary>Belongs to a plan, which passes replies to it until <see cref="IsOver"/> is true.</summary>
+/// <summary>A query in progress. The command's plan passes replies to it until <see cref="IsOver"/> is true.</summary>
 internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions terms, PartialResultHandler take)
 {
     private readonly record struct Asked(TaskComparison Share, TaskLocation Place, ulong Id, int Part);
@@ -32,13 +32,16 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
     private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (terms.TimeoutMs * Instant.MicrosPerMs);
     private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
     private TaskErrors? _refusals;
-    private string? _lastRefusal; // of the last refusal
+    private string? _lastRefusal; // the error text of the last refused task
     private int _tickPart = -1;
 
-    /// <summary>All partials were taken, or it has an <see cref="Error"/>, or was ended.</summary>
+    /// <summary>
+    /// Whether the query has ended: all partial results were delivered, it failed with an <see cref="Error"/>, or it
+    /// was canceled.
+    /// </summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>The whole text of a reply.</summary>
+    /// <summary>The complete error message for the client, or null.</summary>
     public string? Error { get; private set; }
 
     /// <summary>See <see cref="GatherOptions.IsOutdated"/>.</summary>
@@ -58,7 +61,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         Advance();
     }
 
-    /// <summary>Replies to other requests of the plan do no harm.</summary>
+    /// <summary>Handles a reply. Replies to the plan's other requests are ignored.</summary>
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
         if (IsOver)
@@ -79,7 +82,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         Advance();
     }
 
-    /// <summary>Ends it, and what replicas do for it.</summary>
+    /// <summary>Ends the query, and cancels its tasks on the replicas.</summary>
     public void Cancel()
     {
         (IsOver, Session.QueryStartedMicros) = (true, 0);
@@ -162,14 +165,16 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         Assign(left);
     }
 
-    /// <summary>Begins the share again, if that asks others.</summary>
+    /// <summary>Restarts an assignment on other replicas, if that avoids all slow nodes.</summary>
     private void AvoidSlowNodes(TaskComparison share, Func<ushort, bool> isSlow)
     {
         _refusals ??= new TaskErrors();
         ushort[] slow = [.. _asked.Where(asked => asked.Share == share).Select(static asked => asked.Place.Node)];
         _refusals.Slow.UnionWith(slow.Where(isSlow));
         var layout = new TaskLayout(Session.Node, Session.View, _level, share.Assignment.Worker.Partitions, terms, _refusals);
-        if (IsOver || layout.Unmet > 0 || layout.Unassigned.Count > 0 || layout.Assignments.Exists(piece => piece.Witnesses.Append(piece.Worker).Any(place => _refusals.Slow.Contains(place.Node))))
+        if (IsOver || layout.Unmet > 0 || layout.Unassigned.Count > 0
+            || layout.Assignments.Exists(piece => piece.Witnesses.Append(piece.Worker)
+            .Any(place => _refusals.Slow.Contains(place.Node))))
             return;
         Abandon(share);
         Take(layout);
@@ -212,7 +217,10 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         if (_comparisons.Count == 0 && _waiting.Count == 0 && _left.Count == 0)
             (IsOver, Session.QueryStartedMicros) = (true, 0);
         if (!IsOver && MsLeft <= 0)
-            Fail(TimeoutError(terms.TimeoutMs, terms.TimeLimit) + (_lastRefusal is null ? "" : $": {_lastRefusal[(_lastRefusal.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
+            Fail(TimeoutError(terms.TimeoutMs, terms.TimeLimit)
+                + (_lastRefusal is null
+                ? ""
+                : $": {_lastRefusal[(_lastRefusal.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
         if (IsOver)
             return;
         _waiting.RemoveAll(TryStart);

@@ -21,24 +21,24 @@ internal abstract class ShardJob
     /// <summary>The client's command.</summary>
     public CommandBuffer Arguments { get; private set; } = null!;
 
-    /// <summary>Where the rows are stored.</summary>
+    /// <summary>The storage keyspace that contains the rows.</summary>
     public byte Keyspace { get; protected set; }
 
     public TaskRequest CurrentTask { get; private set; }
 
-    /// <summary>All are of this shard, and their copies are whole.</summary>
+    /// <summary>The task's partitions. All belong to this shard, and their local replicas are in sync.</summary>
     public ushort[] Partitions => CurrentTask.Partitions;
 
-    /// <summary>By which rows have expired.</summary>
+    /// <summary>The Unix time against which expiry is checked, which is the same on all replicas.</summary>
     public long WallMs => CurrentTask.WallMs;
 
-    /// <summary>The read that it waited for last.</summary>
+    /// <summary>The completed disk read that the work last waited for.</summary>
     public ColdRead? Finished { get; set; }
 
-    /// <summary>What the client is told.</summary>
+    /// <summary>The error for the client, or null.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether <see cref="DigestOf"/> tells anything, when its work is over.</summary>
+    /// <summary>Whether <see cref="DigestOf"/> is valid after the work has finished.</summary>
     public virtual bool HasDigests => false;
 
     /// <summary>What the error suggests if a paged value is too large to copy.</summary>
@@ -46,24 +46,26 @@ internal abstract class ShardJob
 
     private PagedReader Pages => field ??= new PagedReader(Shard, TooLargeRemedy);
 
-    /// <summary>The sum of a hash of key and version of the rows that it matched in a partition.</summary>
+    /// <summary>Returns the sum of the (key, version) hashes of the rows that matched in a partition.</summary>
     public virtual ulong DigestOf(ushort partition) => 0;
 
-    public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in TaskRequest order) => (Shard, Arguments, Keyspace, CurrentTask) = (shard, arguments, keyspace, order);
+    public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in TaskRequest order) =>
+        (Shard, Arguments, Keyspace, CurrentTask) = (shard, arguments, keyspace, order);
 
-    /// <summary>Parses the command. False only after <see cref="Fail"/>.</summary>
+    /// <summary>Parses the command. It must call <see cref="Fail"/> before returning false.</summary>
     public virtual bool Open() => true;
 
     /// <summary>
-    /// Why it cannot answer for some partitions now, as an error's text, or null. Asked before each step. One that begins with OOM does not go away by waiting.
+    /// Returns an error if this shard cannot currently answer for some partitions, and otherwise null. It is called
+    /// before each step. An error that begins with OOM is treated as permanent, so the query does not wait to retry.
     /// </summary>
-    /// <param name="refused">Gets those partitions.</param>
+    /// <param name="refused">Receives the affected partitions.</param>
     public virtual string? Refusal(List<ushort> refused) => null;
 
     /// <summary>Writes the partial result of all <see cref="Partitions"/>.</summary>
     public abstract IEnumerable<PendingIoWait> Compute(ByteWriter partial);
 
-    /// <summary>Works out the digests alone, if that takes one step.</summary>
+    /// <summary>Computes only the digests, if that is possible in a single step.</summary>
     public virtual void TryDigest()
     {
     }
@@ -73,7 +75,10 @@ internal abstract class ShardJob
 
     protected void Fail(string error) => Error ??= error;
 
-    /// <summary>The client hears of it only where there is no other copy: otherwise this one has stopped counting, and the job goes there.</summary>
+    /// <summary>
+    /// Fails because of an unreadable record. The client sees this error only if there is no other replica. Otherwise
+    /// this replica is no longer in sync, and the task is reassigned.
+    /// </summary>
     protected void FailForDamage() => Fail(
         "DAMAGED a record cannot be read from disk and no other replica has it; run torc inspect for details, "
         + "or write the key again to replace it");

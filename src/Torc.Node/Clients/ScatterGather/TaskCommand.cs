@@ -26,10 +26,16 @@ internal static class TaskCommand
         Summary = "A shard's part of a command that gathers from all partitions.",
     };
 
-    /// <summary>Issues a request that is answered when others have had their turn: between the steps of a plan's own long work.</summary>
-    /// <param name="context">Of the plan.</param>
-    /// <param name="aside">Is done meanwhile, on another thread. The plan may end before it does.</param>
-    public static int Pause(PlanContext context, Action? aside = null) => Issue(context, new TaskRequest(TaskPurpose.Pause, context.Session.View.Self, [0]), aside);
+    /// <summary>
+    /// Issues a request that is answered after the shard has served other clients. A plan uses it to yield between the
+    /// steps of a long computation.
+    /// </summary>
+    /// <param name="context">The context of the plan that yields.</param>
+    /// <param name="aside">
+    /// Optional work to run on another thread during the pause. The plan may end before the work does.
+    /// </param>
+    public static int Pause(PlanContext context, Action? aside = null) =>
+        Issue(context, new TaskRequest(TaskPurpose.Pause, context.Session.View.Self, [0]), aside);
 
     public static int Issue(PlanContext context, in TaskRequest order, Action? aside = null)
     {

@@ -1,13 +1,14 @@
 // Runs one assignment of a ScatterGatherQuery at its consistency level. One replica, the worker, computes the result,
 // and the others, the witnesses, only confirm that they have the same data. Each round queries them in parallel.
 //
-//   compute and mark   If all digests agree, the result is accepted. This is the usual case, with one round trip.
-//   roots              Compares the Merkle roots of the partitions that differed, at most twice. Writes that were
-//                      in flight have arrived by then.
-//   list, mend         For the partitions that still differ, a few at a time, the worker reads the differing keys
-//                      at the consistency level.
-//   compute            Computes again without comparing, because the worker now has every write that had been
-//                      acknowledged at that level when the query began.
+//   ComputeAndMark   The worker computes the result, and all replicas return digests ("marks") of their data. If
+//                    the digests agree, the result is accepted. This is the usual case, with one round trip.
+//   Roots            Compares the Merkle roots of the partitions that differed, at most twice. Writes that were
+//                    in flight have arrived by then.
+//   List, Mend       For the partitions that still differ, a few at a time, the replicas list their keys, and the
+//                    worker repairs the differing keys by reading them at the consistency level.
+//   Compute          Computes again without comparing, because the worker now has every write that had been
+//                    acknowledged at that level when the query began.
 //
 // A partition is settled once the worker is seen to have the witnesses' data, at any time after the query began.
 // Replicas never go back to older data, so it stays settled.
@@ -18,7 +19,9 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
 {
     private const int ProbesMax = 2;
 
-    /// <summary>Partitions that are listed in one round: the lists are compared in one step.</summary>
+    /// <summary>
+    /// The number of partitions listed per round. It is small because the listings are compared without yielding.
+    /// </summary>
     private const int ListedMax = 2;
 
     private readonly List<(TaskLocation Place, TaskReply Answer)> _witnessed = [];
@@ -29,7 +32,9 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
 
     public TaskAssignment Assignment => piece;
 
-    /// <summary>When the worker answered in this round; null unless it waits for marks of witnesses alone.</summary>
+    /// <summary>
+    /// When the worker replied in this round, or null unless only the witnesses' digests are outstanding.
+    /// </summary>
     public long? WorkedMicros { get; private set; }
 
     public void Start(bool comparesFirst)
@@ -68,7 +73,9 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
             Ask(TaskPurpose.List, TaskPurpose.List, [.. _unsettled.Take(ListedMax)]);
     }
 
-    /// <summary>False: the lists are the same.</summary>
+    /// <summary>
+    /// Asks the worker to repair the keys on which the listings differ. Returns false if there are none.
+    /// </summary>
     private bool TryRepair()
     {
         ushort[] listed = [.. _unsettled.Take(ListedMax)];
@@ -106,7 +113,8 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
         bool isFirst = _purpose == 0, areAll = partitions.Length == piece.Worker.Partitions.Length;
         (_purpose, _worked, WorkedMicros, _awaited) = (purpose, null, null, 1);
         _witnessed.Clear();
-        foreach (TaskLocation witness in ofWitnesses is null ? [] : piece.Witnesses) // first, so that they work while this node does
+        // Send to the witnesses first, so that they run in parallel with a worker on this node.
+        foreach (TaskLocation witness in ofWitnesses is null ? [] : piece.Witnesses)
         {
             TaskLocation place = areAll ? witness : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
             if (place.Partitions.Length == 0 || (place.IsNewcomer && !isFirst))

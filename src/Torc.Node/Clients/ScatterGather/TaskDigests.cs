@@ -21,7 +21,7 @@ internal sealed class TaskDigests
     private readonly Dictionary<ushort, ulong> _digests = [];
     private readonly bool _hasDigests;
 
-    /// <summary>Bytes that are no marks agree with none.</summary>
+    /// <summary>Decodes the hashes. Malformed input yields an instance that agrees with no other.</summary>
     public TaskDigests(ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);
@@ -38,10 +38,12 @@ internal sealed class TaskDigests
         (_hasDigests && other._hasDigests && _digests.GetValueOrDefault(partition) == other._digests.GetValueOrDefault(partition))
         || (_roots.TryGetValue(partition, out ulong root) && other._roots.TryGetValue(partition, out ulong others) && root == others);
 
-    /// <summary>Both have digests alone, and the same.</summary>
+    /// <summary>
+    /// A fast path that returns whether both encodings contain digests but no roots, and are identical.
+    /// </summary>
     public static bool AreSameDigests(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) => one is [0, 0, 1, ..] && one.SequenceEqual(other);
 
-    /// <summary>The first half.</summary>
+    /// <summary>Writes the first section of the encoding, the Merkle roots.</summary>
     public static void WriteRoots(ByteWriter to, Shard shard, byte keyspace, ReadOnlySpan<ushort> partitions)
     {
         int countAt = BeginPairs(to);
@@ -52,7 +54,7 @@ internal sealed class TaskDigests
         }
     }
 
-    /// <summary>The second half; <paramref name="job"/> is null when there are no digests.</summary>
+    /// <summary>Writes the second section, the digests. <paramref name="job"/> is null if there are none.</summary>
     public static void WriteDigests(ByteWriter to, ShardJob? job)
     {
         to.WriteByte(job is null ? (byte)0 : (byte)1);

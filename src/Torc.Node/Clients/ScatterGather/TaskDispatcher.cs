@@ -17,7 +17,10 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </summary>
 internal sealed class TaskDispatcher(Shard shard)
 {
-    /// <summary>Jobs of more than one step that a shard runs side by side. Each may take the memory that its kind allows.</summary>
+    /// <summary>
+    /// The maximum number of multi-step tasks that a shard runs concurrently. This bounds memory, because each task may
+    /// use up to its own memory limit.
+    /// </summary>
     private const int RunningMax = 128;
 
     private readonly Dictionary<ulong, TaskRun> _running = [];
@@ -81,7 +84,9 @@ internal sealed class TaskDispatcher(Shard shard)
         ShardJob? job = null;
         if (order.Purpose != TaskPurpose.Confirm)
         {
-            job = request.Arguments.Count > TaskCommand.CommandAt ? shard.Commands.FindCalled(request.Arguments, TaskCommand.CommandAt)?.MakeJob?.Invoke() : null;
+            job = request.Arguments.Count > TaskCommand.CommandAt
+                ? shard.Commands.FindCalled(request.Arguments, TaskCommand.CommandAt)?.MakeJob?.Invoke()
+                : null;
             if (job is null)
             {
                 Fail(request);
@@ -104,10 +109,15 @@ internal sealed class TaskDispatcher(Shard shard)
         public void Resume(ColdRead? finished) => shard.Replies.SendReady(request, "+OK\r\n"u8);
     }
 
-    /// <summary>An order that another node runs. That may take long: only the node's end, or the order's time, ends the wait.</summary>
+    /// <summary>
+    /// A task that was forwarded to another node. It may run for a long time, so the wait fails only if that node goes
+    /// down or the task's own time limit passes.
+    /// </summary>
     private sealed class Remote(Shard shard, Request request, ushort target) : Operation(shard)
     {
-        /// <summary>So long beyond the order's time the other node's own error may take to come.</summary>
+        /// <summary>
+        /// Extra time after the task's limit, in which the other node's own timeout error can arrive.
+        /// </summary>
         private const int GraceMs = 100;
 
         public void Send(int msLeft)

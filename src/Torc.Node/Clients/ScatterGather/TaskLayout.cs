@@ -5,15 +5,23 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>Partitions of one shard of one node, in ascending order.</summary>
-/// <param name="Node">That is asked.</param>
-/// <param name="Partitions">At least one.</param>
-/// <param name="IsNewcomer">They move to the node. Its copies may lack anything, so it only confirms the sets (<see cref="JointRules"/>).</param>
+/// <param name="Node">The node that receives the task.</param>
+/// <param name="Partitions">The partitions, of which there is at least one.</param>
+/// <param name="IsNewcomer">
+/// Whether the partitions are still moving to the node. It may lack any row, so it only confirms that the replica sets
+/// are current (<see cref="JointRules"/>).
+/// </param>
 internal sealed record TaskLocation(ushort Node, ushort[] Partitions, bool IsNewcomer = false);
 
-/// <summary>Partitions that one shard computes, and the further copies of them that the level asks for.</summary>
+/// <summary>
+/// The partitions that one shard (the worker) computes, and the additional replicas (witnesses) whose data the
+/// consistency level requires to match.
+/// </summary>
 internal sealed record TaskAssignment(TaskLocation Worker, TaskLocation[] Witnesses, ulong NeededEpoch, ulong KnownEpoch);
 
-/// <summary>The copies that one job does not ask any more, or asks last.</summary>
+/// <summary>
+/// The replicas that have refused a query's tasks and are not asked again, and the slow nodes, which are asked last.
+/// </summary>
 internal sealed class TaskErrors
 {
     public HashSet<(ushort Node, ushort Partition)> Workers { get; } = [];
@@ -49,13 +57,21 @@ internal sealed class TaskLayout
 
     public List<TaskAssignment> Assignments { get; } = [];
 
-    /// <summary>Partitions of which enough copies are up and whole, and too many have refused.</summary>
+    /// <summary>
+    /// The partitions that have enough live, in-sync replicas, but for which too many of those have refused the task.
+    /// </summary>
     public List<ushort> Unassigned { get; } = [];
 
-    /// <summary>Replicas that the level asks for, of a partition that has fewer up and whole; 0 when there is no such.</summary>
+    /// <summary>
+    /// The number of replicas that the level requires for a partition that has too few live, in-sync replicas, or 0 if
+    /// all partitions have enough.
+    /// </summary>
     public int Unmet { get; private set; }
 
-    /// <summary>This node was passed over for some partition, which its view may not tell.</summary>
+    /// <summary>
+    /// Whether a local replica was skipped because it is catching up. That can change without a new view, so such a
+    /// layout must not be cached.
+    /// </summary>
     public bool LacksLocalReplica { get; private set; }
 
     private ClusterMap Map => _view.Map!;
@@ -90,7 +106,10 @@ internal sealed class TaskLayout
         Add(_work, (members[worker], ShardOf(members[worker], partition)), (partition, asked.Without(worker)));
     }
 
-    /// <summary>Of like ones the next behind this node: so its jobs ask few nodes, and those of others ask others. -1: there is none.</summary>
+    /// <summary>
+    /// Returns the index of the best candidate, or -1. Ties go to the node whose ID follows this node's, so that each
+    /// node's queries use few peers and different nodes use different peers.
+    /// </summary>
     private int Best(ushort partition, ReplicaSet candidates, HashSet<(ushort, ushort)>? refused, Dictionary<ushort, int>? loads)
     {
         int best = -1;
@@ -130,7 +149,9 @@ internal sealed class TaskLayout
             Map.Epoch);
     }
 
-    private int ShardOf(ushort node, ushort partition) => node == _view.Self ? _node.ShardOf(partition) : partition % (_node.TaskLayouts.ShardsOf(node) ?? _node.Shards.Count);
+    private int ShardOf(ushort node, ushort partition) => node == _view.Self
+        ? _node.ShardOf(partition)
+        : partition % (_node.TaskLayouts.ShardsOf(node) ?? _node.Shards.Count);
 
     private static void Add<TKey, TValue>(SortedDictionary<TKey, List<TValue>> lists, TKey key, TValue value)
         where TKey : notnull

@@ -15,12 +15,16 @@ internal sealed class TaskLayouts
     private readonly Usual?[] _usual = new Usual?[Levels.Count];
     private ImmutableDictionary<ushort, int> _shards = ImmutableDictionary<ushort, int>.Empty;
 
-    /// <summary>Null: as many as this node, until it says otherwise.</summary>
+    /// <summary>
+    /// Returns a node's shard count, or null if it has not reported one. Callers then assume this node's count.
+    /// </summary>
     public int? ShardsOf(ushort node) => Volatile.Read(ref _shards).TryGetValue(node, out int shards) ? shards : null;
 
     public void Learn(ushort node, int shards) => ImmutableInterlocked.AddOrUpdate(ref _shards, node, shards, (_, _) => shards);
 
-    /// <summary>For a job that nobody has refused yet. The result is not to be changed.</summary>
+    /// <summary>
+    /// Returns the layout for a query's first attempt. The result may be shared, so do not modify it.
+    /// </summary>
     public TaskLayout First(TorcNode node, ConsistencyLevel level, GatherOptions terms)
     {
         (ClusterView view, ImmutableDictionary<ushort, int> shards) = (node.View, Volatile.Read(ref _shards));

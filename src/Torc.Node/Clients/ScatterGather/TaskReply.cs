@@ -9,22 +9,24 @@ public enum GatherStatus : byte
 {
     Done = 1,
 
-    /// <summary>Nothing was done: the copies of some partitions cannot answer now. Another replica's may.</summary>
+    /// <summary>
+    /// The shard cannot currently answer for some partitions, and returns no result. Another replica may be able to.
+    /// </summary>
     Refused = 2,
 
-    /// <summary>The job ends with an error, as it would at any replica.</summary>
+    /// <summary>The task failed with an error that any replica would return.</summary>
     Failed = 3,
 
-    /// <summary>The partitions are not all of one shard.</summary>
+    /// <summary>Some partitions belong to another shard, because the sender assumed the wrong shard count.</summary>
     Misdirected = 4,
 }
 
 /// <summary>A shard's reply to a <see cref="TaskRequest"/>, sent as a RESP bulk string.</summary>
 /// <remarks>
 /// <code>
-/// | status u8 | done:         marks blob | payload
-///               refused:      count u16 | partitions u16 … | why, as an error's text
-///               failed:       the error's text
+/// | status u8 | done:         digests blob | payload
+///               refused:      count u16 | partitions u16 … | error text
+///               failed:       error text
 ///               misdirected:  the node's number of shards u16
 /// </code>
 /// A RESP error instead means that the node does not accept requests or was unreachable, and counts as a refusal of all
@@ -38,7 +40,7 @@ internal sealed record TaskReply(GatherStatus Status)
     /// <summary>A partial result, or a <see cref="KeyListing"/>.</summary>
     public ReadOnlyMemory<byte> Payload { get; private init; }
 
-    /// <summary>Null: all that were asked for.</summary>
+    /// <summary>The refused partitions, or null if all of the task's partitions were refused.</summary>
     public ushort[]? Refused { get; private init; }
 
     public string Text { get; private init; } = "";

@@ -6,34 +6,42 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <summary>What a task asks a shard to do. The numbers are part of the wire format, and must not change.</summary>
 public enum TaskPurpose : byte
 {
-    /// <summary>Its partial result.</summary>
+    /// <summary>Compute the shard's partial result.</summary>
     Compute = 1,
 
-    /// <summary>The same, with marks to compare.</summary>
+    /// <summary>
+    /// Compute the partial result, and also return the hashes ("marks") by which replicas are compared
+    /// (<see cref="TaskDigests"/>).
+    /// </summary>
     ComputeAndMark = 2,
 
-    /// <summary>The marks alone.</summary>
+    /// <summary>Return only the hashes for comparison.</summary>
     Mark = 3,
 
-    /// <summary>Only the roots of the partitions' trees.</summary>
+    /// <summary>Return only the partitions' Merkle roots.</summary>
     Roots = 4,
 
-    /// <summary>Keys and versions of what the job reads.</summary>
+    /// <summary>List the keys and version digests of the rows that the query reads.</summary>
     List = 5,
 
-    /// <summary>Reads some keys at the request's level, which repairs this copy.</summary>
+    /// <summary>Repair this replica by reading the given keys at the request's consistency level.</summary>
     Mend = 6,
 
-    /// <summary>Of a node to which partitions move: only that it knows no newer sets of them.</summary>
+    /// <summary>
+    /// Sent to a node to which partitions are moving. It only confirms that it knows of no newer replica sets for them.
+    /// </summary>
     Confirm = 7,
 
-    /// <summary>Ends what runs under the order's id.</summary>
+    /// <summary>Cancel the running task that has the same ID.</summary>
     Cancel = 8,
 
-    /// <summary>Never sent to another node: answered when others have had their turn.</summary>
+    /// <summary>Reply after the shard has served other clients. This is never sent to another node.</summary>
     Pause = 9,
 
-    /// <summary>The hot keys of the whole node (<see cref="HotKeyListing"/>), in the place of a <see cref="TaskReply"/>. The order's subject says how many.</summary>
+    /// <summary>
+    /// Return the node's hot keys as a <see cref="HotKeyListing"/> instead of a <see cref="TaskReply"/>.
+    /// <see cref="TaskRequest.Subject"/> is the number of keys.
+    /// </summary>
     HotKeys = 10,
 
     /// <summary>The shard's partitions with live keys, for a scan. See <see cref="ShardSurvey"/>.</summary>
@@ -42,7 +50,9 @@ public enum TaskPurpose : byte
     /// <summary>The shard's partitions with any records, for a flush.</summary>
     SurveyRecords = 12,
 
-    /// <summary>The latest conflicts of the whole node. The subject says how many.</summary>
+    /// <summary>
+    /// Return the node's latest write conflicts. <see cref="TaskRequest.Subject"/> is the number of conflicts.
+    /// </summary>
     Conflicts = 13,
 }
 
@@ -58,24 +68,29 @@ public enum TaskPurpose : byte
 /// </remarks>
 internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, ushort[] Partitions)
 {
-    /// <summary>No other order of the cluster has it, but the one that cancels this.</summary>
+    /// <summary>The task's cluster-wide unique ID. A Cancel request carries the ID of the task to cancel.</summary>
     public ulong Id { get; init; }
 
-    /// <summary>The latest epoch at which one of the partitions changed for the asker. A replica with an older map refuses.</summary>
+    /// <summary>
+    /// The latest epoch at which any of the partitions changed in the sender's cluster map. A replica with an older map
+    /// refuses the task.
+    /// </summary>
     public ulong NeededEpoch { get; init; }
 
-    /// <summary>Of the asker's map. A replica refuses partitions that have changed since.</summary>
+    /// <summary>The epoch of the sender's map. A replica refuses partitions that have changed since then.</summary>
     public ulong KnownEpoch { get; init; }
 
-    /// <summary>See <see cref="GatherOptions.Subject"/>.</summary>
+    /// <summary>
+    /// An extra argument whose meaning depends on the purpose and the query (see <see cref="GatherOptions.Subject"/>).
+    /// </summary>
     public ulong Subject { get; init; }
 
-    /// <summary>By which all replicas judge what has expired.</summary>
+    /// <summary>The Unix time against which all replicas check expiry.</summary>
     public long WallMs { get; init; }
 
     public int MsLeft { get; init; }
 
-    /// <summary>Of <see cref="TaskPurpose.Mend"/>.</summary>
+    /// <summary>The keys to repair, for <see cref="TaskPurpose.Mend"/>.</summary>
     public ReadOnlyMemory<byte> Keys { get; init; }
 
     public void Write(ByteWriter to)
@@ -92,7 +107,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
         to.Write(Keys.Span);
     }
 
-    /// <summary>False: the bytes are no order for a cluster of so many partitions.</summary>
+    /// <summary>Decodes a task. Returns false if it is malformed or a partition is out of range.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, int partitionCount, out TaskRequest order)
     {
         var from = new ByteReader(bytes);

@@ -13,11 +13,11 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <see cref="TaskReply"/> covers all of the task's partitions or none, and covers them only if their replicas were in
 /// sync at every step.
 /// </summary>
-/// <param name="shard">That runs it.</param>
-/// <param name="desk">Of the shard.</param>
-/// <param name="request">To be answered.</param>
-/// <param name="order">What it asks.</param>
-/// <param name="job">Null for <see cref="TaskPurpose.Confirm"/>.</param>
+/// <param name="shard">The shard that runs the task.</param>
+/// <param name="desk">The shard's task dispatcher.</param>
+/// <param name="request">The request to reply to.</param>
+/// <param name="order">The task that the request carries.</param>
+/// <param name="job">The work to run, or null for <see cref="TaskPurpose.Confirm"/>.</param>
 internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request, TaskRequest order, ShardJob? job) : Operation(shard), IResumable, IDisposable
 {
     private const string CatchingUpError = "UNAVAILABLE a replica is still catching up";
@@ -66,7 +66,8 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
             return;
         }
         bool goesOn = _steps!.MoveNext() && job.Error is null;
-        if (order.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered) // still in the turn in which it began
+        // Take the roots in the first step, before other writes can run.
+        if (order.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered)
             TaskDigests.WriteRoots(_marks, Shard, job.Keyspace, goesOn || !job.HasDigests ? order.Partitions : []);
         if (goesOn)
             WaitFor(_steps.Current);
@@ -76,7 +77,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
             Answer();
     }
 
-    /// <summary>Nobody waits for the result any more.</summary>
+    /// <summary>Stops the task because its result is no longer needed.</summary>
     public void Abandon() => Refuse("ERR the query was canceled");
 
     public override void OnTimeout() => Refuse("TIMEOUT a replica has not finished its part");
@@ -94,7 +95,10 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
         _payload.Dispose();
     }
 
-    /// <summary>Roots stand in for digests that would take long, or that this copy cannot work out now.</summary>
+    /// <summary>
+    /// Replies with digests only. Merkle roots are sent instead if the digests would take long or cannot be computed
+    /// now.
+    /// </summary>
     private void Mark(ShardJob marked)
     {
         if (order.Purpose == TaskPurpose.Mark && marked.Refusal(_refused) is null)
@@ -122,7 +126,10 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
             Shard.Park(this, wait.Cold);
     }
 
-    /// <summary>The asker counts by the sets of its map: as for any request, this shard has to have the same (<c>PlacementGate</c>).</summary>
+    /// <summary>
+    /// Returns an error unless this shard's map has the same replica sets as the sender's, because the sender computed
+    /// its quorums from them. Other requests get the same check from <c>PlacementGate</c>.
+    /// </summary>
     private string? CheckEpoch()
     {
         ClusterMap map = Shard.View.Map!;

@@ -1,8 +1,9 @@
 // Hosts the sessions of a shard's background commands inside the engine, so the server and the simulator need no code
-// for them. Each session runs one command at a time, and only its own shard's turns use it.
+// for them. Each session runs one command at a time, and is used only under its own shard's lock.
 //
 // Requests and replies pass between the shards of the node by reference, and a message that the node sends to itself
-// gives the receiving shard a turn. For a reply, that message passes the durability gate if a client's reply would.
+// wakes the receiving shard. For a reply, that message is gated (held until the log is durable) if a client's reply
+// would be.
 
 using System.Collections.Concurrent;
 using System.Text;
@@ -98,7 +99,8 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
             ReadLevel = ConsistencyLevel.Quorum,
             NoTouch = true,
         };
-        session.Login.Reset(); // only now does it know that it belongs to no user
+        // Background was not yet set in the constructor, so the login did not know that it is exempt from ACLs.
+        session.Login.Reset();
         return session;
     }
 

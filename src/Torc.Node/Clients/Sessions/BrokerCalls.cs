@@ -25,27 +25,43 @@ public sealed class BrokerCalls(Session session)
     private TrackedReads? _reads;
     private HeldPushes? _heldPushes;
 
-    /// <summary>The last pending write, which is searched again only after another command has started.</summary>
+    /// <summary>
+    /// Caches the ticket (sequence number) of the last pending write, along with the command count at which it was
+    /// looked up.
+    /// </summary>
     private (long Commands, long Ticket) _lastWrite;
 
-    /// <summary>What the host has for the connection: it finds that by every delivery.</summary>
+    /// <summary>
+    /// The host's object for this connection, stored here so that the host can find it from a delivery.
+    /// </summary>
     public object? Client { get; set; }
 
-    /// <summary>Null until the first command about subscriptions, and after a RESET.</summary>
+    /// <summary>
+    /// The connection's subscriptions. It is null until the first subscription command, and after RESET.
+    /// </summary>
     public Subscriber? Subscriber { get; private set; }
 
-    /// <summary>What keyspace notifications tell of commands that this connection's node has put together, and what MONITOR shows.</summary>
+    /// <summary>
+    /// Pending event records for the broker, such as the keyspace notifications of multi-request commands and lines for
+    /// MONITOR.
+    /// </summary>
     public ByteWriter? KeyEvents { get; private set; }
 
-    /// <summary>While a reply leaves in slices: its end, behind which messages wait.</summary>
+    /// <summary>
+    /// While a large reply is being streamed in slices, the buffer that holds its end. Messages are appended there, so
+    /// that they do not interrupt the reply.
+    /// </summary>
     internal ByteWriter? AfterReply { get; set; }
 
     private ByteWriter Output => AfterReply ?? session.Output;
 
-    /// <summary>Whether <see cref="Take"/> or <see cref="KeyEvents"/> gives anything.</summary>
+    /// <summary>Whether the host has anything to collect from <see cref="Take"/> or <see cref="KeyEvents"/>.</summary>
     public bool HasDispatched => _dispatched.Count > 0 || _left is not null || KeyEvents is { Length: > 0 };
 
-    /// <summary>Moves the requests into <paramref name="into"/>, in order; the subscriber that has left, or null.</summary>
+    /// <summary>
+    /// Moves the pending requests into <paramref name="into"/>, in order. Returns the subscriber that the broker must
+    /// remove, or null.
+    /// </summary>
     public Subscriber? Take(List<Request> into)
     {
         into.AddRange(_dispatched);
@@ -55,9 +71,11 @@ public sealed class BrokerCalls(Session session)
         return left;
     }
 
-    /// <summary>A message for the connection, written as a push of RESP3. RESP2 has arrays in place of pushes.</summary>
-    /// <param name="delivery">Dropped when its subscriber has left.</param>
-    /// <param name="bytes">What its ranges are of.</param>
+    /// <summary>
+    /// Writes a message to the connection. The message is a RESP3 push, and is converted to an array for RESP2.
+    /// </summary>
+    /// <param name="delivery">The message. It is dropped if its subscriber has left.</param>
+    /// <param name="bytes">The buffer to which the delivery's ranges refer.</param>
     public void Push(in Delivery delivery, ReadOnlySpan<byte> bytes)
     {
         if (session.CloseAfterOutput || (delivery.To is { } to && to != Subscriber))
@@ -98,7 +116,10 @@ public sealed class BrokerCalls(Session session)
         _heldPushes = null;
     }
 
-    /// <summary>In RESP2 only a subscriber can be told, and only of what other connections track.</summary>
+    /// <summary>
+    /// Writes an invalidation in RESP2, where only a subscribed connection that is the target of a REDIRECT can receive
+    /// it.
+    /// </summary>
     private void PushInvalidation(in Delivery delivery, ReadOnlySpan<byte> keys)
     {
         if (delivery.To is not null || Subscriber is not { All: > 0 })
@@ -109,7 +130,7 @@ public sealed class BrokerCalls(Session session)
         Output.Write(keys.SequenceEqual("_\r\n"u8) ? "$-1\r\n"u8 : keys);
     }
 
-    /// <summary>Ends all subscriptions, and tells nobody but the broker.</summary>
+    /// <summary>Ends all subscriptions without sending confirmations to the client.</summary>
     public void Leave()
     {
         SendHeldPushes();
@@ -117,13 +138,13 @@ public sealed class BrokerCalls(Session session)
         Subscriber = null;
     }
 
-    /// <summary>Where to add records.</summary>
+    /// <summary>Returns the buffer for event records, and creates it if necessary.</summary>
     internal ByteWriter EventWriter() => KeyEvents ??= new ByteWriter();
 
-    /// <summary>Of a client that tracks keys; null before its first command.</summary>
+    /// <summary>The client's tracked reads, or null until it runs a command with CLIENT TRACKING enabled.</summary>
     internal TrackedReads? Reads => _reads;
 
-    /// <summary>CLIENT CACHING, as it has to be for what the client tracks.</summary>
+    /// <summary>Applies a CLIENT CACHING command that has been validated against the tracking mode.</summary>
     internal void OnClientCaching(Request request, Tracking tracking)
     {
         _reads ??= new TrackedReads(session);
@@ -133,7 +154,7 @@ public sealed class BrokerCalls(Session session)
             _reads.IsCachingGiven = true;
     }
 
-    /// <summary>A command of the client begins.</summary>
+    /// <summary>Called when a command starts, to track its reads.</summary>
     internal void OnRun(Request request)
     {
         if (Subscriber?.Tracking is { } tracking)
@@ -149,24 +170,32 @@ public sealed class BrokerCalls(Session session)
             (_reads ??= new TrackedReads(session)).OnRunOfTracking(request);
     }
 
-    /// <summary>The reply to a command leaves.</summary>
+    /// <summary>Called when a command's reply has been written to the output.</summary>
     internal Request OnReplySent(Request request)
     {
         _reads?.OnReplySent(request);
         return request;
     }
 
-    /// <summary>The client has read a key, by a command that began after a change of that number.</summary>
-    internal void ReportRead(ReadOnlySpan<byte> key, long change) => KeyEventRecord.Write(KeyEvents ??= new ByteWriter(), KeyEventRecord.WasRead, key, session.Id, change);
+    /// <summary>
+    /// Reports a tracked read. <paramref name="change"/> is the last change number from before the command started.
+    /// </summary>
+    internal void ReportRead(ReadOnlySpan<byte> key, long change) =>
+        KeyEventRecord.Write(KeyEvents ??= new ByteWriter(), KeyEventRecord.WasRead, key, session.Id, change);
 
-    /// <summary>Adds what a unit of commands has gathered.</summary>
+    /// <summary>Adds the event records that a transaction has collected.</summary>
     internal void AddEvents(ReadOnlySpan<byte> records) => EventWriter().Write(records);
 
-    /// <summary>Whether all else that the connection asked for is answered.</summary>
-    /// <param name="outstanding">Its commands, with the one that is to go.</param>
+    /// <summary>
+    /// Whether a broker request may be sent, which requires that all the connection's other pending commands are also
+    /// broker requests.
+    /// </summary>
+    /// <param name="outstanding">The number of pending commands, including the one to send.</param>
     internal bool MayDispatch(int outstanding) => outstanding == _inFlight + 1;
 
-    /// <summary>True: further commands may be taken before it is answered.</summary>
+    /// <summary>
+    /// Queues a request for the broker. Returns true if the session may accept more commands before it is answered.
+    /// </summary>
     internal bool Dispatch(Request request)
     {
         _inFlight++;
@@ -175,10 +204,11 @@ public sealed class BrokerCalls(Session session)
         if (isPublication)
             return true;
         Subscriber ??= new Subscriber(session);
-        request.IsMuted &= request.Spec.Has(CommandFlags.ChangesSubscriber); // what is pushed never is
+        // CLIENT REPLY OFF does not suppress subscription confirmations, because they are pushes.
+        request.IsMuted &= request.Spec.Has(CommandFlags.ChangesSubscriber);
         return false;
     }
 
-    /// <summary>True: nothing is under way there any more.</summary>
+    /// <summary>Records a reply from the broker. Returns true if no more broker requests are in flight.</summary>
     internal bool Answered() => --_inFlight == 0;
 }

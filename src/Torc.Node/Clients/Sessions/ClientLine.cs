@@ -15,14 +15,17 @@ internal static class ClientLine
     {
         string capabilities = $" capa={client.Capabilities}";
         var text = new StringBuilder();
-        text.Append($"id={client.Id} addr={client.Address} laddr={client.LocalAddress} fd={client.Descriptor} name={client.Name} age={client.AgeSeconds} idle={client.IdleSeconds} ");
+        text.Append($"id={client.Id} addr={client.Address} laddr={client.LocalAddress} fd={client.Descriptor} "
+            + $"name={client.Name} age={client.AgeSeconds} idle={client.IdleSeconds} ");
         text.Append($"flags={FlagsOf(client)}{(dialect.ListsCapabilitiesAfterFlags ? capabilities : "")} ");
         text.Append($"db={client.Keyspace} sub={client.Channels} psub={client.Patterns} ");
         text.Append($"ssub={client.ShardChannels} multi={client.QueuedCommands} watch={client.WatchedKeyCount} ");
         text.Append($"qbuf={queryBytes} qbuf-free={client.QueryFreeBytes} ");
-        text.Append($"argv-mem={argumentBytes} multi-mem=0 rbs={client.ReplyBufferBytes} rbp={client.ReplyBytesMax} obl={client.ReplyBytes} oll={(client.OutputBytes > 0 ? 1 : 0)} ");
+        text.Append($"argv-mem={argumentBytes} multi-mem=0 rbs={client.ReplyBufferBytes} rbp={client.ReplyBytesMax} "
+            + $"obl={client.ReplyBytes} oll={(client.OutputBytes > 0 ? 1 : 0)} ");
         text.Append($"omem={client.OutputBytes} tot-mem={client.MemoryBytes + client.OutputBytes} events={(client.OutputBytes > 0 ? "rw" : "r")} ");
-        text.Append($"cmd={client.LastCommand} user={client.User} redir={client.Tracking?.Redirect ?? -1} resp={client.Protocol} lib-name={client.LibraryName} lib-ver={client.LibraryVersion}");
+        text.Append($"cmd={client.LastCommand} user={client.User} redir={client.Tracking?.Redirect ?? -1} "
+            + $"resp={client.Protocol} lib-name={client.LibraryName} lib-ver={client.LibraryVersion}");
         text.Append($" tot-net-in={client.TotalInputBytes} tot-net-out={client.TotalOutputBytes}");
         text.Append($" tot-cmds={client.TotalCommands}{(dialect.ListsCapabilitiesAfterFlags ? "" : capabilities)}");
         return text.ToString();

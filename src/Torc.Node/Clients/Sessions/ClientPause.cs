@@ -14,13 +14,16 @@ public sealed class ClientPause
     private Term? _term;
     private int _delayed;
 
-    /// <summary>False, which costs nothing to ask: no command has to wait.</summary>
+    /// <summary>A cheap check for whether a pause is set. If it is false, no command has to wait.</summary>
     internal bool MayDelay => Volatile.Read(ref _term) is not null;
 
-    /// <summary>Only commands that may write have to wait.</summary>
+    /// <summary>Whether the pause applies only to commands that may write.</summary>
     internal bool IsWritesOnly => Volatile.Read(ref _term) is { IsOfAll: false };
 
-    /// <summary>Begins a pause. One that goes on is never made shorter, and becomes one of all commands when either is, as in Redis.</summary>
+    /// <summary>
+    /// Begins a pause. As in Redis, a pause in progress is never shortened, and the result covers all commands if
+    /// either pause does.
+    /// </summary>
     internal void Begin(long untilMicros, bool isOfAll)
     {
         Term? before;
@@ -45,10 +48,13 @@ public sealed class ClientPause
         Volatile.Read(ref _term) is { } term && session.Now.MonotonicMicros < term.UntilMicros
         && session.Background is null && (term.IsOfAll || MayWrite(session, request));
 
-    /// <summary>A command waits, or goes on.</summary>
+    /// <summary>Adjusts the number of delayed commands.</summary>
     internal void Count(int change) => Interlocked.Add(ref _delayed, change);
 
-    /// <summary>To be asked in every tick. True: commands wait that may go on, and <see cref="Session.Receive"/> lets them, also without input.</summary>
+    /// <summary>
+    /// Ends an expired pause; call this on every tick. Returns true if delayed commands can now run. The host resumes
+    /// them by calling <see cref="Session.Receive"/>, even without input.
+    /// </summary>
     public bool IsOver(Instant now)
     {
         Term? term = Volatile.Read(ref _term);

@@ -55,8 +55,10 @@ internal static class CommandGate
         }
         request.Kind = spec.KindOf(arguments);
         if (request.Kind == CommandKind.Write && !request.RequestId.IsNone)
-            request.Kind = CommandKind.ReadModifyWrite; // TORC.REQUEST was unwrapped before the command had to wait
-        if (session.View.Refusal is { } refusal && !spec.Has(CommandFlags.Loading) && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))
+            // The command was unwrapped from TORC.REQUEST earlier, and is being admitted again after a wait.
+            request.Kind = CommandKind.ReadModifyWrite;
+        if (session.View.Refusal is { } refusal && !spec.Has(CommandFlags.Loading)
+            && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))
         {
             reply.Error(refusal);
             return false;
@@ -77,7 +79,8 @@ internal static class CommandGate
             reply.Error(refusal);
             return false;
         }
-        // Only background sessions can use the outboxes, and they choose their own levels.
+        // The internal keyspace that buffers change feed entries has no settings. Only background sessions use it, and
+        // they choose their own levels.
         KeyspaceSettings settings = map.Keyspaces[request.Keyspace == KeyspaceSettings.OutboxId ? 0 : request.Keyspace];
         request.ReadLevel = session.ReadLevel ?? settings.Read;
         request.WriteLevel = session.WriteLevel ?? settings.Write;
@@ -86,12 +89,15 @@ internal static class CommandGate
             : PipelineOrder.Key;
         if (request.Spec.Level > 0 && !TryAdmitAtClusterLevel(request, map, reply))
             return false;
-        return IsWellFormed(session, request, reply) && (request.Arguments.HeldBytes < session.Node.ShortCommandBytes || LongSet.TryAdmit(session, request, reply));
+        return IsWellFormed(session, request, reply)
+            && (request.Arguments.HeldBytes < session.Node.ShortCommandBytes
+            || LongSet.TryAdmit(session, request, reply));
     }
 
     /// <summary>
-    /// Below a quorum of all replicas, other clients may miss a write anyway, so waiting for it would gain nothing.
-    /// Without write batches, which only a rolling upgrade lacks, each command would cost a round trip.
+    /// Whether pipelined commands may be ordered across keys. Below a quorum of all replicas, other clients may miss a
+    /// write anyway, so waiting for it would gain nothing. Ordering also needs atomic write batches, which are
+    /// unavailable only during a rolling upgrade, or each command would cost a round trip.
     /// </summary>
     private static bool MayBeOrdered(Request request, KeyspaceSettings settings, ClusterMap map)
     {

@@ -12,7 +12,10 @@ internal sealed class CommandLookup(CommandTable table)
     private CommandSpec? _last;
     private int _length;
 
-    /// <summary>Null if the connection can use every command. Set it before the first lookup.</summary>
+    /// <summary>
+    /// The restricted command set of the connection's port, or null if every command is available. Set it before the
+    /// first lookup.
+    /// </summary>
     internal IPortCommands? Port { get; set; }
 
     internal CommandSpec? Find(ReadOnlySpan<byte> name)

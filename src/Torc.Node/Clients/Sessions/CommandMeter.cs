@@ -14,9 +14,9 @@ internal sealed class CommandMeter(Session session)
     private long _micros;
     private int _calls;
 
-    /// <param name="request">It ran, and still has its arguments.</param>
-    /// <param name="reply">Whole or its beginning.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="request">The finished command, whose arguments must still be valid.</param>
+    /// <param name="reply">The reply, or only its beginning.</param>
+    /// <param name="now">The current time.</param>
     public void Answered(Request request, ReadOnlySpan<byte> reply, Instant now)
     {
         CommandSpec spec = request.Spec;
@@ -37,7 +37,7 @@ internal sealed class CommandMeter(Session session)
         _calls++;
     }
 
-    /// <summary>It was refused before it ran: it counts as no call.</summary>
+    /// <summary>Records a command that was refused before it ran, which does not count as a call.</summary>
     public void Rejected(Request request, ReadOnlySpan<byte> reply)
     {
         _metrics.Rejected(request.Spec);
@@ -45,7 +45,7 @@ internal sealed class CommandMeter(Session session)
         session.Login.OnFailed(request, reply);
     }
 
-    /// <summary>What was gathered becomes visible.</summary>
+    /// <summary>Adds the accumulated calls to the shared counters.</summary>
     public void Flush()
     {
         if (_calls > 0)

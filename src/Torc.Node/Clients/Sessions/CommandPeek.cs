@@ -5,7 +5,10 @@ namespace Torc.Node.Clients.Sessions;
 /// <summary>Parses the next command of a connection's input without consuming it.</summary>
 internal sealed class CommandPeek
 {
-    /// <summary>The command is parsed again when it is consumed, so longer ones are not worth a look.</summary>
+    /// <summary>
+    /// The size limit for a peeked command. It is parsed again when it is consumed, which costs too much for longer
+    /// commands.
+    /// </summary>
     private const int BytesMax = 1024;
 
     private readonly ByteWriter _found = ByteWriter.Small(); // the input that Arguments came from

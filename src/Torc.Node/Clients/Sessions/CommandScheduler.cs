@@ -1,13 +1,14 @@
 // Decides when each command of a Session starts, so that the commands take effect in order, and passes replies to
 // their plans.
 //
-// - A lone command on one key goes straight to its shard, unless it writes a key that a feed covers.
-// - Commands that arrive together, or behind an unanswered one, form the Pipeline. Its first plan takes the others
-//   along, and they commit as one group (OptimisticRun). Waiting for each reply would cost a round trip per command.
+// - A lone command on one key goes straight to its shard, unless it writes a key that a change feed covers.
+// - Commands that arrive together, or behind an unanswered one, form the Pipeline. Its first plan runs the others too,
+//   and they commit as one group (OptimisticRun). Waiting for each reply would cost a round trip per command.
 // - Any other command is a barrier: it starts when all earlier commands have run, and no input is parsed until it has
 //   finished. Requests to the broker wait in a similar way (BrokerCalls), and so do paused commands (ClientPause).
-// - A bulk load (UniformCalls) overlaps, after everything before it and before everything after it. So do all commands
-//   whose pipeline order is "key". KeyOrder then keeps the calls on each key in order.
+// - The commands of a bulk load (UniformCalls) run concurrently with each other, but after all earlier commands and
+//   before all later ones. Commands whose pipeline order is "key" also run concurrently. KeyOrder then keeps the calls
+//   on each key in order.
 
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Maps;
@@ -30,13 +31,13 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     private Request? _waiting;
     private Request? _held; // parsed, but not admitted until the pipeline has run
     private bool _isPipelineRunning;
-    private PlanContext? _exclusive; // under way
+    private PlanContext? _exclusive; // the running plan that excludes other commands
     private Request? _paused;
     private CommandSpec? _gatheredBlocking; // the blocking command that the pipeline consists of, until it starts
     private CommandPeek? _peek;
-    private int _unfinished; // of the commands under way, those of which something is still to be done
+    private int _unfinished; // accepted commands that have not finished running
 
-    /// <summary>No command is taken now.</summary>
+    /// <summary>Whether the session must not accept more commands for now.</summary>
     public bool IsStalled
     {
         get => field || _isPipelineRunning;
@@ -45,26 +46,26 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Consecutive scripts and commands on keys, or calls of one blocking command, that have not started. They are
-    /// gathered until the input ends or a barrier follows, so that the first can take the others along
+    /// gathered until the input ends or a barrier follows, so that they can run as one group
     /// (<see cref="OptimisticRun"/>).
     /// </summary>
     public Queue<PlanContext> Pipeline { get; } = new();
 
     public UnknownOutcome Unknown { get; } = new();
 
-    /// <summary>A command waits until it is the oldest.</summary>
+    /// <summary>Whether a command is waiting for all earlier commands to finish.</summary>
     public bool IsWaiting => _waiting is not null;
 
-    /// <summary>CLIENT PAUSE holds a command. Any thread may look.</summary>
+    /// <summary>Whether CLIENT PAUSE is delaying a command. Thread-safe.</summary>
     public bool IsPaused => Volatile.Read(ref _paused) is not null;
 
     /// <summary>Like <see cref="IsPaused"/>, for a command such as BLPOP.</summary>
     public bool HasPausedBlockingCommand => Volatile.Read(ref _paused) is { Spec.Blocking.IsOptional: false };
 
-    /// <summary>The plan under way that may wait for a key to have something; any thread may look whether there is one.</summary>
+    /// <summary>The running plan of a blocking command, or null. Any thread may check it for null.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _exclusive)?.Plan as BlockingPlan;
 
-    /// <summary>A blocking command waits for data, and all earlier commands have had their replies.</summary>
+    /// <summary>Whether a blocking command is waiting for data, and all earlier replies have been written.</summary>
     public bool IsBlockedAtHead => Blocking is { IsWaiting: true } && session.IsNext(_exclusive!.Call);
 
     /// <summary>Like <see cref="Blocking"/>, for any plan whose wait can be ended.</summary>
@@ -73,13 +74,15 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>See <see cref="CommandPlan.EndsWithClient"/>.</summary>
     public bool EndsWithClient => Volatile.Read(ref _exclusive)?.Plan.EndsWithClient ?? false;
 
-    /// <summary>A command is under way.</summary>
+    /// <summary>Counts a newly accepted command.</summary>
     public void OnAccepted() => _unfinished++;
 
-    /// <summary>All commands have been answered.</summary>
+    /// <summary>Called when all commands have been answered.</summary>
     public void OnIdle() => _calls.Reset();
 
-    /// <summary>All of it is done but to answer, or that too: the next one may begin.</summary>
+    /// <summary>
+    /// Marks a command as having run, even if its reply has not been sent, so that the next command may start.
+    /// </summary>
     public void WasRun(Request request)
     {
         if (!request.WasRun)
@@ -87,7 +90,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         request.WasRun = true;
     }
 
-    /// <summary>Whether CLIENT PAUSE holds an admitted command. Those before it go on, and none is taken behind it.</summary>
+    /// <summary>
+    /// Delays an admitted command if CLIENT PAUSE applies to it, and returns whether it did. Earlier commands continue,
+    /// and no later command is accepted.
+    /// </summary>
     public bool TryPause(Request request)
     {
         if (Pipeline.Count > 0 || !session.Node.Pause.Delays(session, request))
@@ -98,7 +104,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         return true;
     }
 
-    /// <summary>Runs the held command if the pause is over and, as in Redis, its user may still run it.</summary>
+    /// <summary>Runs the paused command if the pause is over and, as in Redis, its user may still run it.</summary>
     public void ResumePaused(ByteWriter scratch)
     {
         if (_paused is not { } request || session.Node.Pause.Delays(session, request))
@@ -170,8 +176,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// The only shard of a standalone node runs requests in order. One that has to wait has entered its key's queue
-    /// before the next one runs, so nobody can read the key in between (but see <c>PipelinesBehindHolds</c>).
+    /// Whether the shard itself preserves the command order, as the only shard of a standalone node does. A request
+    /// that has to wait enters its key's queue before the next request runs, so no client can read the key in between
+    /// (but see <c>PipelinesBehindHolds</c>).
     /// </summary>
     private bool IsOrderedByShard => session.View.IsStandalone && session.Node.Identity.ShardCount == 1;
 
@@ -190,8 +197,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// Starts the waiting calls, or makes them a series, unless earlier commands are still running. In that case more
-    /// calls may join them, and this returns false.
+    /// Starts the waiting calls, or moves them into the pipeline. Returns false instead if earlier commands are still
+    /// running, in which case more calls may join them.
     /// </summary>
     private bool AdvanceWaitingCalls()
     {
@@ -251,8 +258,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// Like <see cref="TryHold"/>, when the command's kind and pipeline order are known. A command that does not
-    /// continue the waiting calls first decides how those run.
+    /// Like <see cref="TryHold"/>, once the command's kind and pipeline order are known. If the command differs from
+    /// the waiting calls, those are first started or moved into the pipeline.
     /// </summary>
     public bool TryHoldAdmitted(Request request)
     {
@@ -372,7 +379,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             IsStalled = false;
     }
 
-    /// <summary>What waited for all before it starts when its place is the first; nothing is behind it.</summary>
+    /// <summary>
+    /// Starts the waiting command if all earlier commands have finished. No later command has been accepted.
+    /// </summary>
     public void StartIfFirst()
     {
         Request request = _waiting!;
@@ -389,7 +398,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         }
     }
 
-    /// <summary>Whether all before it was run, as far as a plan goes; the broker waits until that is answered, too.</summary>
+    /// <summary>
+    /// Whether a command may start. A plan needs all earlier commands to have run, and a broker request also needs
+    /// their replies to be written.
+    /// </summary>
     private bool IsFirst(Request request) => request.Plan is null ? commands.Peek() == request : _unfinished == 1;
 
     /// <summary>Ends the wait of a command that blocks.</summary>
@@ -402,7 +414,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         FinishIfDone(plan);
     }
 
-    /// <summary>The session ends.</summary>
+    /// <summary>Drops all waiting commands when the session closes.</summary>
     public void Close()
     {
         _exclusive?.Plan.OnClosed(_exclusive);
@@ -414,7 +426,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         EndPause();
     }
 
-    /// <summary>The reply to a command, or to a request of its plan. A stub in its place tells of a long string, which a plan fetches.</summary>
+    /// <summary>
+    /// Handles the reply to a command, or to a request of its plan. A chunk manifest in place of a reply stands for a
+    /// large string, whose chunks <see cref="LongGet"/> then fetches.
+    /// </summary>
     public void Deliver(Request request, ReadOnlySpan<byte> reply)
     {
         if (request.Call is { } call)
@@ -433,7 +448,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         }
     }
 
-    /// <summary>A plan may have finished without the request; its call is used again then, by another command or session.</summary>
+    /// <summary>
+    /// Passes a reply to its plan. The plan may already have finished, and another command or session may have reused
+    /// the pooled call object, so the session and the ticket (sequence number) are checked first.
+    /// </summary>
     private void Deliver(Request request, Request call, ReadOnlySpan<byte> reply)
     {
         if (call.Session == session && call.Ticket == request.Ticket && !call.IsAnswered)
@@ -499,7 +517,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             session.Send(plan.Call);
             return;
         }
-        if (plan.Plan is not (MultiKeyPlan or BlockingPlan)) // they told when their changes were made
+        // Those two plans publish their notifications when they commit.
+        if (plan.Plan is not (MultiKeyPlan or BlockingPlan))
             PlanEvents.Publish(plan);
         if (plan.LogPart < 0)
             session.Finish(plan.Call, plan.Reply.Written);

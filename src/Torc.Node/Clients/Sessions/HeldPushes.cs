@@ -7,7 +7,9 @@ namespace Torc.Node.Clients.Sessions;
 /// </summary>
 internal sealed class HeldPushes
 {
-    /// <summary>The pushes that wait for each ticket, in rising order.</summary>
+    /// <summary>
+    /// The held pushes, grouped by the ticket (sequence number) of the command that they wait for, in ascending order.
+    /// </summary>
     private readonly Queue<(long Ticket, ByteWriter Bytes)> _groups = new();
 
     private (long Ticket, ByteWriter? Bytes) _last;
@@ -15,7 +17,10 @@ internal sealed class HeldPushes
 
     public int Length => _bytesBeforeLast + (_last.Bytes?.Length ?? 0);
 
-    /// <summary>Where to write a push that follows the reply with a ticket, and all pushes that are held.</summary>
+    /// <summary>
+    /// Returns the buffer for a push that must follow both the reply to the given command and all pushes that are
+    /// already held.
+    /// </summary>
     public ByteWriter After(long ticket)
     {
         if (_last.Bytes is { } bytes && ticket <= _last.Ticket)

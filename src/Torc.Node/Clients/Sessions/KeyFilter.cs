@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Node.Clients.Sessions;
 
-/// <summary>A Bloom filter of one cache line, which tells the keys of a typical pipeline apart.</summary>
+/// <summary>
+/// A Bloom filter the size of one cache line, which is enough to distinguish the keys of a typical pipeline.
+/// </summary>
 [InlineArray(Words)]
 internal struct KeyFilter
 {

@@ -19,8 +19,8 @@ namespace Torc.Node.Clients.Sessions;
 /// <item>A read-modify-write waits for both.</item>
 /// <item>Plain writes overlap, because their coordinator keeps them in order (<c>WriteOperation</c>).</item>
 /// </list>
-/// A client's command on a hot key is not delayed while the shard offers to keep the order, because the shard can then
-/// run a whole pipeline at once.
+/// A client's command on a hot key is not delayed while the shard has a lane for the key (a queue that preserves the
+/// order itself), because the shard can then run a whole pipeline at once.
 /// <para>
 /// Almost always, the requests in flight have different keys (<see cref="KeyFilter"/>), or are all of one kind and go
 /// to one coordinator. None can overtake another then, so keys are not tracked. The first request that breaks both
@@ -30,10 +30,13 @@ namespace Torc.Node.Clients.Sessions;
 /// </remarks>
 internal sealed class KeyOrder
 {
-    /// <summary>So many held requests make their key hot. Its rate would never show that: they take a round trip each.</summary>
+    /// <summary>
+    /// A key with this many delayed requests is reported as hot. Its request rate would never show that, because each
+    /// delayed request takes a round trip.
+    /// </summary>
     private const int HotKeyRequestsMin = 32;
 
-    /// <summary>What is under way on a key.</summary>
+    /// <summary>Counts the in-flight and delayed requests for one key.</summary>
     private struct KeyUse
     {
         public int Outstanding;
@@ -42,7 +45,10 @@ internal sealed class KeyOrder
         public int Reads;
         public int ReadModifyWrites;
 
-        /// <summary>Whether a request may not overlap what is under way at its coordinator, when that waits for other replicas.</summary>
+        /// <summary>
+        /// Whether a request of this kind must wait for the key's in-flight requests at the same coordinator, if the
+        /// key has other replicas.
+        /// </summary>
         public readonly bool IsBehindAnother(CommandKind kind) => kind switch
         {
             CommandKind.Read => Outstanding > Reads,
@@ -69,24 +75,26 @@ internal sealed class KeyOrder
     private readonly Func<Request, int> _coordinatorOf;
     private readonly Func<bool> _mayHaveOtherReplicas;
     private readonly Func<Request, bool> _hasLane;
-    private KeyUse _all; // as if all that is under way were on one key
-    private Request? _lastPart; // of the requests under way that plans issued
-    private KeyFilter _keys; // of the requests since nothing was in flight
-    private bool _isMixed; // they could overtake each other if they had the same key
+    private KeyUse _all; // counts all in-flight requests as if they had the same key
+    private Request? _lastPart; // tail of the linked list of in-flight requests that plans issued
+    private KeyFilter _keys; // the keys used since the last time that nothing was in flight
+    private bool _isMixed; // the in-flight requests could overtake each other if they had the same key
     private bool _tracksKeys;
     private bool _isStandalone; // every request in flight was admitted in a cluster of one node
 
-    /// <param name="commands">The session's commands whose replies have not left.</param>
-    /// <param name="coordinatorOf">Where a request would go now.</param>
-    /// <param name="mayHaveOtherReplicas">Whether coordinators may have to wait for others.</param>
-    /// <param name="hasLane">Whether the shard offers to keep the order of a request's key.</param>
+    /// <param name="commands">The session's commands whose replies have not been sent.</param>
+    /// <param name="coordinatorOf">Returns the node that would currently coordinate a request.</param>
+    /// <param name="mayHaveOtherReplicas">Returns whether coordinators may have to wait for other replicas.</param>
+    /// <param name="hasLane">Returns whether the shard has a lane that preserves the order for a request's key.</param>
     public KeyOrder(Queue<Request> commands, Func<Request, int> coordinatorOf, Func<bool> mayHaveOtherReplicas, Func<Request, bool> hasLane) =>
         (_commands, _coordinatorOf, _mayHaveOtherReplicas, _hasLane) = (commands, coordinatorOf, mayHaveOtherReplicas, hasLane);
 
-    /// <summary>Reads under way.</summary>
+    /// <summary>The number of reads in flight.</summary>
     public int Reads => _all.Reads;
 
-    /// <summary>True: the request may go now. False: it is held; <see cref="Release"/> gives it back in time.</summary>
+    /// <summary>
+    /// Returns true if the request may be sent now. Otherwise it is delayed until <see cref="Release"/> returns it.
+    /// </summary>
     public bool Admit(Request request)
     {
         int coordinator = _coordinatorOf(request);
@@ -134,7 +142,10 @@ internal sealed class KeyOrder
         return true;
     }
 
-    /// <summary>A request was answered. Puts requests that may go now, in order, into <paramref name="ready"/>.</summary>
+    /// <summary>
+    /// Records that a request was answered, and appends the delayed requests that may now be sent to
+    /// <paramref name="ready"/>, in order.
+    /// </summary>
     public void Release(Request answered, List<Request> ready)
     {
         Leave(answered);

@@ -17,15 +17,16 @@ public sealed class PipelineBudget
     /// <summary>Leaves time for the commands that need several round trips through the same queues.</summary>
     private const int TimeoutDivisor = 8;
 
-    /// <summary>The smallest budget is this part of <see cref="NodeOptions.PipelinedCommandsMax"/>.</summary>
+    /// <summary>The minimum budget is <see cref="NodeOptions.PipelinedCommandsMax"/> divided by this.</summary>
     private const int FloorOneIn = 8;
 
     /// <summary>
-    /// With smaller shares, socket writes would take most of the time, which would shrink the budget further.
+    /// The minimum budget per connection. With less, socket writes would take most of the time, which would shrink the
+    /// budget further.
     /// </summary>
     private const int EfficientShareUnits = 24;
 
-    /// <summary>Completed work loses one of this many parts, this many times per period.</summary>
+    /// <summary>The count of completed work decays by 1/DecaySteps, DecaySteps times per period.</summary>
     private const int DecaySteps = 8;
 
     private long _completedUnits;

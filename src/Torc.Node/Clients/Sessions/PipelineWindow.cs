@@ -4,7 +4,8 @@ namespace Torc.Node.Clients.Sessions;
 internal struct PipelineWindow(Session session)
 {
     /// <summary>
-    /// A connection with fewer commands in flight does not touch the budget. This many also identify a bulk load.
+    /// A connection joins the shared budget once it has this many commands in flight. That is also enough commands to
+    /// recognize a bulk load.
     /// </summary>
     private const int JoiningCommands = 8;
 
@@ -43,7 +44,9 @@ internal struct PipelineWindow(Session session)
             Resize();
     }
 
-    /// <summary>Returns the share, because the connection is idle, blocked or closed.</summary>
+    /// <summary>
+    /// Gives up the connection's share of the budget, because the connection is idle, blocked or closed.
+    /// </summary>
     public void Leave()
     {
         if (!HasJoined)
@@ -53,7 +56,7 @@ internal struct PipelineWindow(Session session)
         HasJoined = false;
     }
 
-    /// <summary>The pipeline has ended.</summary>
+    /// <summary>Restores the full window after a pipeline has ended.</summary>
     public void Reset()
     {
         Commands = Session.CommandsOutstandingMax;
@@ -61,7 +64,7 @@ internal struct PipelineWindow(Session session)
         _recentCommands = 0;
     }
 
-    /// <summary>Returns the node's budget.</summary>
+    /// <summary>Reports the work completed since the last report, and returns the node's current budget.</summary>
     private long ReportProgress()
     {
         long units = (CommandsAnswered - _reportedCommands) * _recentUnits / _recentCommands;

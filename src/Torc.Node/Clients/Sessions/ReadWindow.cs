@@ -14,20 +14,22 @@ internal struct ReadWindow()
 
     private const int First = 64;
 
-    /// <summary><see cref="RecentBytes"/> falls by this part with every smaller reply.</summary>
+    /// <summary><see cref="RecentBytes"/> decays by up to a quarter with every smaller reply.</summary>
     private const int DecayOneIn = 4;
 
     private bool _isProbing;
 
     public int Reads { get; private set; } = First;
 
-    /// <summary>The size of the larger replies among those to recent reads, or null before the first.</summary>
+    /// <summary>The decaying maximum size of recent read replies, or null before the first.</summary>
     public int? RecentBytes { get; private set; }
 
-    /// <summary>The window also covers the reads that run as transactions.</summary>
+    /// <summary>Whether the window also limits the reads that run as transactions.</summary>
     public bool IsCautious { get; private set; }
 
-    /// <summary>Also allows only one read until that has been answered.</summary>
+    /// <summary>
+    /// Sets <see cref="IsCautious"/>, and allows only one read until its reply shows how large replies are.
+    /// </summary>
     public void BeCautious()
     {
         IsCautious = true;
@@ -41,7 +43,7 @@ internal struct ReadWindow()
             Reads = Math.Min(2 * Reads, Session.CommandsOutstandingMax);
     }
 
-    /// <summary>Call it before <see cref="OnReply"/> if the command was a read.</summary>
+    /// <summary>Records the size of a read's reply. Call this before <see cref="OnReply"/>.</summary>
     public void OnReadReply(int bytes)
     {
         int recentBytes = RecentBytes.GetValueOrDefault();
@@ -58,6 +60,8 @@ internal struct ReadWindow()
             Reads = Math.Clamp(RepliesBytesMax / bytes, 1, Reads);
     }
 
-    /// <summary>Nothing is under way; what comes next may be of another kind.</summary>
+    /// <summary>
+    /// Shrinks the window when the session is idle, because the next reads may have much larger replies.
+    /// </summary>
     public void OnIdle() => Reads = Math.Min(Reads, First);
 }

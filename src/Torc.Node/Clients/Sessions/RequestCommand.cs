@@ -18,7 +18,7 @@ internal static class RequestCommand
 
     private const string NoChangeError = "ERR TORC.REQUEST requires a command that writes exactly one key";
 
-    /// <summary>Its own name and the client's: what follows is the command.</summary>
+    /// <summary>The number of arguments before the inner command: TORC.REQUEST and the request ID.</summary>
     private const int Words = 2;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -36,7 +36,10 @@ internal static class RequestCommand
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    /// <summary>Leaves the command that was named. False: that was unwrapped before.</summary>
+    /// <summary>
+    /// Sets the request ID and strips the wrapper, leaving the inner command. Returns false with an error for a nested
+    /// TORC.REQUEST.
+    /// </summary>
     public static bool TryUnwrap(Request request, ByteWriter reply)
     {
         if (!request.RequestId.IsNone)
@@ -49,11 +52,17 @@ internal static class RequestCommand
         return true;
     }
 
-    /// <summary>Each user has ids of its own, and can make up none that stands for another's: it would be told that one's answer.</summary>
+    /// <summary>
+    /// Hashes the client's ID together with the user name. The hash is cryptographic, so that a user cannot forge
+    /// another user's ID and receive that user's stored reply.
+    /// </summary>
     private static ulong NumberOf(Request request) =>
         BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData([.. Names.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
 
-    /// <summary>Whether the command can be named: what changes one key is made as exactly as what depends on the old value.</summary>
+    /// <summary>
+    /// Checks that the inner command can carry a request ID, and otherwise writes the error. A plain write becomes a
+    /// read-modify-write, because only that path detects duplicates.
+    /// </summary>
     public static bool Check(Request request, ClusterMap map, ByteWriter reply)
     {
         if (request.Kind == CommandKind.Write)

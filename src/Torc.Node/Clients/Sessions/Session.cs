@@ -47,8 +47,8 @@ public sealed class Session
     private ReadWindow _window = new();
     private PipelineWindow _pipeline;
     private readonly CommandScheduler _scheduler;
-    private long _tickets;
-    private int _readsInFlight; // too high after a read was refused late, until the session is idle
+    private long _tickets; // the last ticket, which is a command's sequence number on this connection
+    private int _readsInFlight; // may overcount after a started read is refused; reset when the session is idle
     private ulong _lockIds;
     private readonly CommandLookup _search;
     private Instant _now;
@@ -82,7 +82,7 @@ public sealed class Session
     /// </summary>
     public bool IsClusterClient { get; }
 
-    /// <summary>Whether the node has told the client that there are several databases.</summary>
+    /// <summary>Whether the node has reported to the client that there are several databases.</summary>
     internal bool KnowsDatabases { get; set; }
 
     /// <summary>The partitions, in order, that database-wide commands cover.</summary>
@@ -166,7 +166,9 @@ public sealed class Session
     public long ScriptCommandsRun { get; internal set; }
 
     /// <summary>The bytes of a partly received command, and the free space in its buffer. Thread-safe.</summary>
-    public (long Held, long Free) Input => _next?.Arguments is { } coming ? (coming.ArgumentBytes, Math.Max(coming.CapacityBytes - coming.HeldBytes, 0)) : (0, 0);
+    public (long Held, long Free) Input => _next?.Arguments is { } coming
+        ? (coming.ArgumentBytes, Math.Max(coming.CapacityBytes - coming.HeldBytes, 0))
+        : (0, 0);
 
     /// <summary>The bytes that a partly received command has announced and not sent yet.</summary>
     public int InputBytesToCome => _reader.BytesToCome;
@@ -179,7 +181,7 @@ public sealed class Session
 
     private int ReadsInWindow => _window.IsCautious ? Math.Max(_keyOrder.Reads, ReadsInFlight) : _keyOrder.Reads;
 
-    /// <summary>The size of the larger replies among those to recent reads, or null before the first.</summary>
+    /// <summary>The decaying maximum size of recent read replies, or null before the first.</summary>
     public int? ReadReplyBytes => _window.RecentBytes;
 
     /// <summary>The size of the connection's permanent buffers. Thread-safe.</summary>
@@ -359,10 +361,14 @@ public sealed class Session
         return true;
     }
 
-    /// <summary>The session has no connection, and runs transactions for the clients of other nodes.</summary>
+    /// <summary>
+    /// Whether this is a session without a connection that runs transactions for the clients of other nodes.
+    /// </summary>
     internal bool IsGuest { get; init; }
 
-    /// <summary>Null unless the session has no connection, and runs a shard's background commands.</summary>
+    /// <summary>
+    /// The owner of a session without a connection that runs a shard's background commands, or null for other sessions.
+    /// </summary>
     internal BackgroundSessions? Background { get; init; }
 
     /// <summary>Runs a command of an idle background session. The reply appears in <see cref="Output"/>.</summary>
@@ -392,7 +398,10 @@ public sealed class Session
             Run(request);
     }
 
-    /// <summary>See <see cref="UnknownOutcome"/>.</summary>
+    /// <summary>
+    /// Refuses a command that was pipelined behind a write that timed out, and returns whether it did (see
+    /// <see cref="UnknownOutcome"/>).
+    /// </summary>
     internal bool TryRefuseBehindUnknown(Request request)
     {
         if (!_scheduler.Unknown.Refuses(request))
@@ -424,8 +433,8 @@ public sealed class Session
     /// together.
     /// </summary>
     /// <param name="bytes">The buffer that contains the replies.</param>
-    /// <param name="replies">At least one.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="replies">The replies, of which there must be at least one.</param>
+    /// <param name="now">The current time.</param>
     /// <returns>
     /// The number of replies consumed, at least one. If <see cref="Output"/> has grown large, the host must send it
     /// before it delivers the rest.
@@ -596,7 +605,7 @@ public sealed class Session
 
     private void Enqueue(Request request) => _dispatched.Add(_node.ShardOf(request.Partition), request);
 
-    /// <summary>Returns a lock ID that no other transaction in the cluster uses.</summary>
+    /// <summary>Returns a cluster-wide unique ID, such as a transaction needs to hold (reserve) its keys.</summary>
     internal ulong NextLockId() =>
         StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_lockIds)) & ~HoldClaim.Flags;
 
@@ -695,7 +704,8 @@ public sealed class Session
     internal bool IsNext(Request request) => _queue.Peek() == request;
 
     /// <summary>
-    /// The ticket of the oldest pending command. Above all tickets if there is none, or if a command may block.
+    /// The ticket of the oldest pending command, or <see cref="long.MaxValue"/> if there is none or a command may
+    /// block.
     /// </summary>
     internal long AwaitedTicket =>
         _queue.TryPeek(out Request? head) && !IsWaiting && !IsBlocked ? head.Ticket : long.MaxValue;

@@ -12,19 +12,20 @@ internal sealed class TrackedReads(Session session)
 {
     private readonly record struct Command(long Ticket, long Change);
 
-    private readonly Queue<Command> _commands = new(); // whose replies have not left, and that may read
-    private readonly HashSet<byte[]> _transactionKeys = new(new NameComparer(session.Node.Identity.Incarnation)); // read by commands of the unit or script under way
+    private readonly Queue<Command> _commands = new(); // unanswered commands that may read tracked keys
+    // The keys that the running transaction or script has read.
+    private readonly HashSet<byte[]> _transactionKeys = new(new NameComparer(session.Node.Identity.Incarnation));
     private bool _tracksReads;
 
-    /// <summary>CLIENT CACHING was called for the next command.</summary>
+    /// <summary>Whether CLIENT CACHING was sent for the next command.</summary>
     public bool IsCachingGiven { get; set; }
 
-    /// <summary>A command begins.</summary>
+    /// <summary>Called when a command starts, to decide whether its reads are tracked.</summary>
     public void OnRun(Request request, Tracking tracking)
     {
         IsCachingGiven &= !request.Spec.Has(CommandTraits.SetsTracking);
         if (request.Spec.Has(CommandTraits.KeepsCachingChoice))
-            return; // CLIENT CACHING is for what comes behind
+            return; // CLIENT CACHING still applies to the command after this one
         _tracksReads = !(tracking.OptsIn && !IsCachingGiven) && !(tracking.OptsOut && IsCachingGiven);
         IsCachingGiven = false;
         bool isUnit = IsTransaction(request.Spec);
@@ -34,7 +35,7 @@ internal sealed class TrackedReads(Session session)
             _commands.Enqueue(new Command(request.Ticket, session.Node.Broker.Changes.Last));
     }
 
-    /// <summary>A transaction begins in which the client begins to track.</summary>
+    /// <summary>Called when an EXEC starts whose queued commands include CLIENT TRACKING.</summary>
     public void OnRunOfTracking(Request exec)
     {
         _tracksReads = true;
@@ -42,17 +43,21 @@ internal sealed class TrackedReads(Session session)
         _commands.Enqueue(new Command(exec.Ticket, session.Node.Broker.Changes.Last));
     }
 
-    /// <summary>The same between MULTI and EXEC: a call for all that come behind it there.</summary>
+    /// <summary>
+    /// Applies a CLIENT CACHING between MULTI and EXEC, which affects all later commands of the transaction.
+    /// </summary>
     public void OnCachingInTransaction(Tracking tracking) => _tracksReads = tracking.OptsIn;
 
-    /// <summary>A command of a unit or a script reads a key.</summary>
+    /// <summary>Records a key that a command in a transaction or script reads.</summary>
     public void OnReadInTransaction(Request read)
     {
         if (_tracksReads)
             _transactionKeys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(read.Key);
     }
 
-    /// <summary>A reply leaves, in the order of the commands.</summary>
+    /// <summary>
+    /// Reports the keys that a command has read when its reply is sent. Replies are sent in command order.
+    /// </summary>
     public void OnReplySent(Request request)
     {
         if (!_commands.TryPeek(out Command command) || command.Ticket != request.Ticket)

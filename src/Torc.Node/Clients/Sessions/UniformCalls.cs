@@ -8,12 +8,14 @@ namespace Torc.Node.Clients.Sessions;
 /// </summary>
 /// <remarks>
 /// The first calls wait here until <see cref="CommandScheduler"/> knows whether they are a lone command, a bulk load or
-/// part of a series. That avoids parsing ahead, and the first two cases allocate nothing. The count continues across
-/// reads from the socket, so a load that arrives in pieces is recognized only once.
+/// part of an ordered pipeline. That avoids parsing ahead, and the first two cases allocate nothing. The count
+/// continues across reads from the socket, so a load that arrives in pieces is recognized only once.
 /// </remarks>
 internal sealed class UniformCalls
 {
-    /// <summary>So many calls are a bulk load (<see cref="PipelineOrder.Bulk"/>).</summary>
+    /// <summary>
+    /// The number of consecutive calls that counts as a bulk load (<see cref="PipelineOrder.Bulk"/>).
+    /// </summary>
     private const int BulkCallsMin = 8;
 
     private CommandSpec? _spec;
@@ -21,10 +23,13 @@ internal sealed class UniformCalls
     private int _count;
     private bool _mayBeBulk;
 
-    /// <summary>The calls that have neither started nor joined a series.</summary>
+    /// <summary>The calls that have neither started nor joined the ordered pipeline.</summary>
     public List<Request> Waiting { get; } = [];
 
-    /// <summary>Some calls have started by themselves, so all commands before the first call have run.</summary>
+    /// <summary>
+    /// Whether some calls have started outside the ordered pipeline, which implies that all commands before the first
+    /// call have run.
+    /// </summary>
     public bool HaveStarted { get; set; }
 
     public bool AreBulk => _count == BulkCallsMin && _mayBeBulk;

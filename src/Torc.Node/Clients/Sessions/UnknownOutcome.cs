@@ -23,7 +23,7 @@ internal sealed class UnknownOutcome
     public long UnparsedBytes { get; set; }
 
     /// <param name="request">A command that has ended with TIMEOUT.</param>
-    /// <param name="lastTicket">The ticket of the connection's latest command.</param>
+    /// <param name="lastTicket">The sequence number of the connection's latest command.</param>
     public void OnTimeout(Request request, long lastTicket)
     {
         if (request.Order == PipelineOrder.Key || request.Spec.Has(CommandFlags.ReadOnly) || !UsesData(request)
@@ -33,7 +33,10 @@ internal sealed class UnknownOutcome
         _refusedBytes = UnparsedBytes;
     }
 
-    /// <summary>The session has parsed so many bytes of the command that will get this ticket.</summary>
+    /// <summary>
+    /// Records parsed bytes of the command that will get the given ticket. The command is refused if those bytes had
+    /// arrived before the timeout.
+    /// </summary>
     public void OnParsed(int bytes, long ticket)
     {
         if (_refusedBytes <= 0)

@@ -4,37 +4,52 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>Writes the command for one of its keys, by the key's place: what is run when that key has something.</summary>
+/// <summary>
+/// Rewrites a blocking command for the single key at the given argument index. The result runs when that key has data.
+/// </summary>
 internal delegate void Narrowing(CommandBuffer arguments, int key, CommandBuffer one);
 
-/// <summary>Writes the command as it is to be run later, when its arguments speak of now: <c>$</c> of XREAD.</summary>
+/// <summary>
+/// Rewrites a command for later retries by resolving arguments that refer to the current state, such as the <c>$</c> ID
+/// of XREAD.
+/// </summary>
 internal delegate void Fixing(CommandBuffer arguments, Transaction unit, byte keyspace, CommandBuffer later);
 
 /// <summary>
 /// Describes how a blocking command, such as BLPOP, waits for its keys. <see cref="BlockingPlan"/> runs the command.
 /// </summary>
-/// <param name="Kind">Of the rows that have something for it.</param>
-/// <param name="Keys">That it waits for.</param>
-/// <param name="TimeoutMs">Reads the time from the arguments: 0 without end, negative when it does not wait.</param>
-/// <param name="Narrow">See there.</param>
+/// <param name="Kind">The type of value that the command waits for.</param>
+/// <param name="Keys">The positions of the keys to wait for.</param>
+/// <param name="TimeoutMs">
+/// Reads the timeout from the arguments. 0 means no limit, and a negative value means that the call does not block.
+/// </param>
+/// <param name="Narrow">Rewrites the command for the one key that has data.</param>
 internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, Narrowing Narrow)
 {
     /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>Null: it is run as it came.</summary>
+    /// <summary>
+    /// Resolves state-dependent arguments before the command waits, or is null if the command is retried unchanged.
+    /// </summary>
     public Fixing? Fix { get; init; }
 
-    /// <summary>Whether the wait ends when a key is gone, which then is an error: XREADGROUP. It is noticed within two seconds.</summary>
+    /// <summary>
+    /// Whether deleting a key ends the wait with an error, as for XREADGROUP. The deletion is noticed within two
+    /// seconds.
+    /// </summary>
     public bool EndsWithKey { get; init; }
 
     /// <summary>The interval at which a call runs again although its keys are unchanged; null for never.</summary>
     public Func<CommandBuffer, int?>? RetryMs { get; init; }
 
-    /// <summary>Redis takes more, and then waits for as long as anybody.</summary>
+    /// <summary>
+    /// The largest timeout that fits into 64-bit milliseconds. Redis accepts larger values, and then effectively waits
+    /// forever.
+    /// </summary>
     private const double SecondsMax = long.MaxValue / 1000;
 
-    /// <summary>The description of a command that waits in this way.</summary>
+    /// <summary>Returns a copy of a command's spec with this blocking behavior.</summary>
     public CommandSpec Of(CommandSpec spec, CommandFlags flags = CommandFlags.None) => spec with
     {
         Blocking = this,
@@ -42,7 +57,10 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
         Categories = [.. spec.Categories.Select(name => name == "slow" && (flags & CommandFlags.Fast) != 0 ? "fast" : name), "blocking"],
     };
 
-    /// <summary>Seconds, with a fraction, as BLPOP takes them.</summary>
+    /// <summary>
+    /// Validates a timeout in fractional seconds, as BLPOP takes it. If it is invalid, writes the error and returns
+    /// false.
+    /// </summary>
     public static bool CheckSeconds(ReadOnlySpan<byte> text, ByteWriter reply)
     {
         if (text is [>= (byte)'0' and <= (byte)'9'])

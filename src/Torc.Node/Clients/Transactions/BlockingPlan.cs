@@ -2,8 +2,8 @@
 //
 // 1. The command runs as a Transaction on all its keys. If it finds data, it replies. Pipelined calls of one command
 //    do this together, up to and including the first call that finds nothing.
-// 2. Otherwise it waits at each key's coordinator. The first coordinator with data locks the key for this client, so no
-//    other client can take the data.
+// 2. Otherwise it waits at each key's coordinator. The first coordinator with data holds (reserves) the key for this
+//    client, so no other client can take the data.
 // 3. The command runs as a transaction on that key. The other waits end only afterward, so that if several keys
 //    received data at once, the rest of this key's data goes to the next waiting client before that client is offered
 //    another key.
@@ -24,7 +24,10 @@ namespace Torc.Node.Clients.Transactions;
 
 internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactionBody, IUnblockable
 {
-    /// <summary>Shorter than the time after which a forwarded request counts as lost.</summary>
+    /// <summary>
+    /// The length of one wait at a coordinator. It is shorter than the timeout after which a forwarded request counts
+    /// as lost.
+    /// </summary>
     private const int WaitMsMax = 1_500;
 
     private sealed record Awaited(int Place, byte[] Key)
@@ -33,14 +36,14 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
         public ulong Hold { get; set; }
 
-        /// <summary>The ID of the feed, if the key is one of its streams.</summary>
+        /// <summary>The ID of the change feed, if the key is one of its streams.</summary>
         public ulong? Feed { get; init; }
     }
 
     private Dictionary<int, Awaited>? _waits; // by the number of the request
     private List<Awaited>? _keys;
     private PlanContext _context = null!;
-    private CommandBuffer? _fixed; // what is run later, where that is not what came
+    private CommandBuffer? _fixed; // the arguments for retries, if they differ from the original ones
     private Request? _narrowed;
     private Transaction? _transaction;
     private long _sinceMs, _startedMicros;
@@ -48,12 +51,15 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private int? _retryMs;
     private bool _isUnblocked, _unblockedWithError;
 
-    /// <summary>Nothing is there for the client, who may be told so early.</summary>
+    /// <summary>Whether the command has found no data and is waiting, so that it can safely be ended early.</summary>
     public bool IsWaiting => _transaction is null;
 
     bool ITransactionBody.EndsSeries => FoundNothing;
 
-    /// <summary>A wait for a stream needs the version that had nothing. Other keys have data whenever they exist.</summary>
+    /// <summary>
+    /// Whether the first attempt may run on another node. A stream command may not, because its wait needs the row
+    /// version in which it found no entries. Other types have data whenever the key exists.
+    /// </summary>
     bool ITransactionBody.IsPortable => blocking.Kind != RowKind.Stream && _narrowed is null;
 
     private bool FoundNothing => ReplyReader.IsNull(_context.Reply.Written);
@@ -99,7 +105,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         }
         bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(LockCommands.Nothing);
         if (_transaction is not null && isHeld)
-            return; // another key has something, too: it is let go with the other waits
+            return; // a second key has data too; its hold is released along with the other waits
         if (_transaction is null && (EndIfDenied() || EndIfFeedFailed(awaited)))
             return;
         _waits.Remove(part);
@@ -124,7 +130,10 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         _transaction?.Close();
     }
 
-    /// <summary>CLIENT UNBLOCK. While it looks at its keys, that is what it will find when there is nothing.</summary>
+    /// <summary>
+    /// Handles CLIENT UNBLOCK. If the command is currently checking its keys, the unblock takes effect only if it finds
+    /// no data.
+    /// </summary>
     public void Unblock(bool withError)
     {
         _isUnblocked = true;
@@ -133,7 +142,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             EndUnblocked();
     }
 
-    /// <summary>Its user may have lost the right while it waited.</summary>
+    /// <summary>Ends the command with an error if its user lost the permission during the wait.</summary>
     private bool EndIfDenied()
     {
         _context.Session.Login.Refresh();
@@ -224,7 +233,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         (_waits ??= []).Add(_context.Issue(request), awaited);
     }
 
-    /// <summary>SWAPDB: the names mean other keys now, which may have had something all the time.</summary>
+    /// <summary>
+    /// Restarts the waits after SWAPDB, because the names now refer to other keys, which may already have data.
+    /// </summary>
     private void WaitAfterSwap()
     {
         StopWaiting();
@@ -236,10 +247,16 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         }
     }
 
-    /// <summary>A key has something, and is held for this client.</summary>
+    /// <summary>Runs the command on a key that has data and is now held for this client.</summary>
     private void Run(Awaited awaited, ReadOnlySpan<byte> reply)
     {
-        _narrowed ??= new Request { Spec = _context.Call.Spec, Kind = _context.Call.Kind, Keyspace = _context.Call.Keyspace, Protocol = _context.Call.Protocol };
+        _narrowed ??= new Request
+        {
+            Spec = _context.Call.Spec,
+            Kind = _context.Call.Kind,
+            Keyspace = _context.Call.Keyspace,
+            Protocol = _context.Call.Protocol
+        };
         _narrowed.Arguments.Clear();
         blocking.Narrow(_fixed ?? _context.Arguments, awaited.Place, _narrowed.Arguments);
         _transaction = new Transaction(_context, this);

@@ -30,7 +30,7 @@ internal sealed class DatabaseWideCommand : IPlanParts, IDisposable
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
         if (part < _first)
-            return; // of a unit before
+            return; // a late reply to a request that the outer plan issued before this command
         _plan.Answered();
         _plan.Plan.OnReply(_plan, part - _first, reply);
     }

@@ -3,14 +3,18 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Chooses the large rows whose coordinators evaluate a transaction's commands next. The size of the replies is not
-/// known in advance, so rows that together exceed the limit are asked in rounds, which grow while replies are small.
+/// A transaction's commands on very large rows are evaluated at the rows' coordinators, and this class chooses which
+/// rows to evaluate next. Reply sizes are unknown in advance, so rows that together exceed the memory limit are
+/// evaluated in rounds, which grow while the replies are small.
 /// </summary>
 internal static class EvaluationOrder
 {
     private const int GrowthFactor = 16;
 
-    /// <summary>Returns false if rows remain although the replies so far exceed the limit.</summary>
+    /// <summary>
+    /// Adds the rows of the next round to the list. Returns false if rows remain but the replies so far already exceed
+    /// the limit.
+    /// </summary>
     public static bool TryTakeNext(TransactionRow[] remote, long bytesMax, List<TransactionRow> next)
     {
         int answered = remote.Count(static row => row.Remote is { AreKnown: true, WereTried: true });

@@ -45,19 +45,20 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private TransactionExecutor _executor = null!;
     private ExternalCommands? _external;
     private ISuspendedScript? _script;
-    private IScriptLoader? _loader; // of the current transaction, if it needs one
+    private IScriptLoader? _loader; // loads the current transaction's scripts, if necessary
     private Dictionary<int, byte[]>? _preparedReplies; // by position in the queue
-    private Dictionary<int, int>? _published; // requests to the broker, and where their replies belong
-    private SortedDictionary<(int At, int Part), byte[]>? _answers; // several may belong to one place
+    private Dictionary<int, int>? _published; // maps each pending PUBLISH request to its offset in the reply
+    // The replies to PUBLISH by offset in EXEC's reply. Several may have the same offset.
+    private SortedDictionary<(int At, int Part), byte[]>? _answers;
     private int _next, _end; // the current transaction's range of the queue
     private int _position; // the command in that range that is being prepared or run
-    private int _start; // of the current transaction's replies
-    private int _checkedEnd; // of those of its replies that are known not to be errors
-    private int _seed; // for scripts, the same in all runs
-    private byte _keyspace; // selected by the commands that are prepared so far
+    private int _start; // the offset at which the current transaction's replies begin
+    private int _checkedEnd; // the offset up to which those replies are known not to be errors
+    private int _seed; // the random seed for scripts, which is the same in every retry
+    private byte _keyspace; // the database selected by the commands that are prepared so far
     private byte _firstKeyspace; // restored if EXEC aborts
     private int _watchCheckedAt = -1; // the position in the queue at which the watched keys were last unchanged
-    private bool _hasSideEffects; // a message or an administrative command, after which EXEC cannot abort
+    private bool _hasSideEffects; // a message was published or an administrative command ran, so EXEC cannot abort
     private bool _isAborted;
 
     private ExternalCommands External => _external ??= new ExternalCommands(_context);
@@ -136,7 +137,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     TransactionOutcome ITransactionBody.Run(Transaction unit)
     {
-        EndScript(); // the previous run may have been suspended in one
+        EndScript(); // the previous run may have been suspended in a script
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
             _isAborted |= watched.HasChangedIn(unit.Find(watched.Keyspace, watched.Key));
@@ -243,7 +244,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _start = _context.Reply.Length;
             _keyspace = _context.Session.Keyspace;
             _external?.Clear();
-            _context.RefreshMapping(); // SWAPDB may stand between two units, or between WATCH and EXEC
+            _context.RefreshMapping(); // A SWAPDB may have run between two transactions, or between WATCH and EXEC.
             _end = _queued.EndOfTransaction(_next);
             if (_end > _next || MustCheckWatch())
             {
@@ -383,7 +384,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         if (_executor.IsInTurn)
         {
-            EndScript(); // a turn cannot wait, so the transaction starts again with locks
+            EndScript(); // An optimistic run on the shard cannot wait, so the transaction restarts and holds its keys.
             return false;
         }
         do
@@ -461,7 +462,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>
-    /// Returns the database that the command leaves selected. The connection keeps its own, because EXEC may abort.
+    /// Runs a connection-level command, and returns the database that it leaves selected. The connection's own database
+    /// is not changed yet, because EXEC may abort.
     /// </summary>
     private byte RunOnSession(Request request, ByteWriter reply)
     {
@@ -474,7 +476,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         return after;
     }
 
-    /// <summary>If this returns false, it has written the error.</summary>
+    /// <summary>Authorizes and validates a queued command. On failure, writes the error and returns false.</summary>
     private bool MayRun(Request request, ByteWriter reply)
     {
         if (_context.Session.Login.Reauthorize(request, isOfExec: true) is not { } error)
@@ -483,7 +485,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         return false;
     }
 
-    /// <summary>A command uses the database and protocol that the commands before it have selected.</summary>
+    /// <summary>
+    /// Returns a queued command, set to the database and protocol that the commands before it have selected.
+    /// </summary>
     private Request Bind(int position)
     {
         Request request = _queued.Commands[position];
@@ -492,7 +496,10 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         return request;
     }
 
-    /// <summary>PUBLISH was answered after the commands behind it had run.</summary>
+    /// <summary>
+    /// Inserts the replies to PUBLISH at their positions. They arrive late, because messages are published after the
+    /// commit.
+    /// </summary>
     private void PutAnswers()
     {
         if (_answers is null)

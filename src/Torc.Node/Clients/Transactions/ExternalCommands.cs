@@ -8,25 +8,28 @@ namespace Torc.Node.Clients.Transactions;
 internal readonly record struct ExternalReply(byte[] Bytes, int Requests);
 
 /// <summary>
-/// Runs the commands that a transaction's rows cannot answer, such as KEYS, FLUSHDB and PUBSUB, one at a time.
-/// A transaction may run several times, so the replies are recorded, and replayed for as long as a run sends the same
-/// commands. Otherwise a flush would be repeated, and a script that uses the keys it has listed might never settle.
-/// A change such as a flush cannot be undone, so it waits until the transaction has validated its reads.
+/// Runs the commands that a transaction's rows cannot answer, such as KEYS, FLUSHDB and PUBSUB, one at a time. A
+/// transaction may run several times, so the replies are recorded, and replayed for as long as a run sends the same
+/// commands. Otherwise a flush would be repeated, and a script that uses the keys it has listed might find new keys in
+/// every run. A change such as a flush cannot be undone, so it waits until the transaction has validated its reads.
 /// </summary>
 internal sealed class ExternalCommands(PlanContext context)
 {
     private readonly List<(byte[] Command, ExternalReply Reply)> _recorded = [];
     private byte[]? _awaited;
-    private DatabaseWideCommand? _plan; // null while the broker is asked
+    private DatabaseWideCommand? _plan; // null for a command that the pub/sub broker answers
     private int _position, _firstPart;
     private bool _isReplay = true; // false until the reply to a new command has been returned once
 
     public bool IsWaiting => _awaited is not null;
 
-    /// <summary>Replies to earlier parts are late ones, for example to a SCAN that has already failed.</summary>
+    /// <summary>
+    /// The first request number after the last finished command. Replies with lower numbers are late, for example those
+    /// to a SCAN that has already failed.
+    /// </summary>
     public int EndPart { get; private set; }
 
-    /// <summary>Another run begins.</summary>
+    /// <summary>Restarts the replay for a new run of the transaction.</summary>
     public void Rewind() => _position = 0;
 
     public void Clear()
@@ -36,8 +39,8 @@ internal sealed class ExternalCommands(PlanContext context)
     }
 
     /// <summary>
-    /// If this returns false, repeat the call once <see cref="IsWaiting"/> is false again, or in
-    /// <see cref="ITransactionBody.OnValidated"/>.
+    /// Starts or replays a command, and returns true if its reply is available. Otherwise, repeat the call once
+    /// <see cref="IsWaiting"/> is false again, or in <see cref="ITransactionBody.OnValidated"/>.
     /// </summary>
     public bool TryRun(Request request, Transaction? transaction, out ExternalReply reply)
     {

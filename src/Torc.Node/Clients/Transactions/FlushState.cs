@@ -11,13 +11,14 @@ internal sealed class FlushState
     private int _changes; // carried out so far
     private int _changesOfRun; // requested by the current run
     private bool _isReplay; // the latest change was carried out by an earlier run
-    private bool _hasReadAfterFlush; // in place of a value that an earlier run had read before the flush
+    // a retry read a newer version of a key than the original run had read before the flush
+    private bool _hasReadAfterFlush;
 
     public bool HasFlushed { get; private set; }
 
     public bool HasChanges => _changes > 0;
 
-    /// <summary>The current run differs from the run that made the changes.</summary>
+    /// <summary>Whether the current run differs from the run that made the changes.</summary>
     public bool HasDiverged => _changesOfRun != _changes || _hasReadAfterFlush;
 
     public void BeginRun() => _changesOfRun = 0;
@@ -30,7 +31,7 @@ internal sealed class FlushState
         _isReplay = isReplay;
     }
 
-    /// <summary>Empties the held rows of the flushed databases.</summary>
+    /// <summary>Empties the transaction's rows that belong to the flushed databases.</summary>
     public void Flush(IEnumerable<TransactionRow> rows)
     {
         HasFlushed = true;

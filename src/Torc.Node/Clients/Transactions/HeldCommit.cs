@@ -8,14 +8,15 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Commits a <see cref="Transaction"/> that ran on held rows, as a write batch that a shard of this node coordinates.
-/// The batch validates every key, so it does not matter if a hold was lost in the meantime.
+/// Commits a <see cref="Transaction"/> that ran on held keys (reserved at their coordinators), as a write batch that a
+/// shard of this node coordinates. The batch validates every key, so it does not matter if a hold was lost in the
+/// meantime.
 /// </summary>
 internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
-    private readonly RowCapture?[] _captures; // of the proposal's keys
+    private readonly RowCapture?[] _captures; // the change feed state of each key in the proposal
     private Departures _departures;
     private Shard _shard = null!;
     private Request _request = null!;
@@ -42,7 +43,9 @@ internal sealed class HeldCommit : IShardWork
     /// <summary>Null if the shard refused the request, whose reply then has the error.</summary>
     public BatchResult? Result { get; private set; }
 
-    /// <summary>Too few replicas answered, but perhaps only because a key's partition has just moved.</summary>
+    /// <summary>
+    /// Whether too few replicas answered, but possibly only because a key's partition has just moved.
+    /// </summary>
     public bool FollowsMove { get; private set; }
 
     public void Abandon()
@@ -63,7 +66,7 @@ internal sealed class HeldCommit : IShardWork
 
     /// <summary>
     /// Rewrites the large rows that some replicas lacked, which sends them in full. Repair could not copy them, because
-    /// they are older than the promises of the holds.
+    /// each hold made the replicas promise to reject older versions.
     /// </summary>
     public void RewriteLaggingRows(PlanContext context)
     {
@@ -78,7 +81,10 @@ internal sealed class HeldCommit : IShardWork
         }
     }
 
-    /// <summary>The replicas check the shard's map, so the entries must have been made for the feeds in it.</summary>
+    /// <summary>
+    /// Whether the run's change feed entries match the feeds in the shard's current map. They must, because the
+    /// replicas validate the batch against that map.
+    /// </summary>
     private bool HasCurrentFeeds()
     {
         for (int index = 0; index < _captures.Length; index++)

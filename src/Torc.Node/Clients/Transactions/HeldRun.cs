@@ -1,4 +1,5 @@
-// Runs a Transaction on keys that it holds, when an OptimisticRun is not possible or keeps failing:
+// Runs a Transaction on keys that it holds, when an OptimisticRun is not possible or keeps failing. A hold reserves a
+// key at its coordinator, so that other requests for the key queue behind it.
 //
 //   1. Each key's coordinator holds the key and returns its row. HoldOrder keeps transactions from deadlocking.
 //   2. The commands run on this node, on those rows (TransactionExecutor). If a command needs another key, that key is
@@ -6,8 +7,12 @@
 //      are sent to its coordinator in the same way (RemoteCommands).
 //   3. All keys are committed as one write batch (HeldCommit), and the holds are released.
 //
-// Held rows may be from different moments until the commit has validated them. So whatever shows earlier, such as a
-// script's flush or an error that ends the transaction, first validates the reads so far (ValidateReads).
+// Held rows may be from different points in time until the commit has validated them. Any effect that is visible before
+// the commit, such as a script's flush or an error that ends the transaction, therefore first validates the reads so
+// far (ValidateReads).
+//
+// A key that a change feed covers also needs its outboxes, the internal rows that buffer feed entries until the feed's
+// relay moves them into a stream.
 
 using System.Text;
 using Torc.Core.Feeds;
@@ -34,7 +39,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private const int OutboxRetriesMax = 8;
 
-    /// <summary>More chunks than this are sent without holds, and the transaction runs again afterwards.</summary>
+    /// <summary>
+    /// If more chunks than this must be sent, the holds are released first, and the transaction runs again afterward.
+    /// </summary>
     private const int LockedChunksMax = 64;
 
     /// <summary>How long a transaction waits for held keys, from its start or its last wait for memory.</summary>
@@ -67,16 +74,20 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Which replies the run is waiting for.</summary>
     private enum Phase
     {
-        /// <summary>Coordinators hold keys and return their rows. No request is open while the body runs.</summary>
+        /// <summary>
+        /// Coordinators hold keys and return their rows. The body also runs in this phase, with no request in flight.
+        /// </summary>
         Holding,
 
-        /// <summary>Coordinators try commands on large rows.</summary>
+        /// <summary>Coordinators evaluate commands on large rows, without storing the results.</summary>
         Evaluating,
 
         /// <summary>A quorum confirms that the held keys are unchanged (<see cref="HoldCheck"/>).</summary>
         Validating,
 
-        /// <summary>A batch without the run's changes rewrites rows that may be incomplete writes.</summary>
+        /// <summary>
+        /// A batch without the run's changes rewrites rows whose last write may not have reached a quorum.
+        /// </summary>
         Rewriting,
 
         SendingChunks,
@@ -90,17 +101,19 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
         BackingOff,
 
-        /// <summary>It holds no key, and pauses until there is memory for its values.</summary>
+        /// <summary>The transaction holds no keys, and waits for memory for their values.</summary>
         AwaitingMemory,
     }
 
-    /// <summary>The held rows may be from different moments.</summary>
+    /// <summary>Whether the held rows may still be from different points in time.</summary>
     public bool NeedsValidation => !_isConfirmed && ReadRows.Any();
 
     /// <summary>The keys whose values the current run may depend on.</summary>
     private IEnumerable<TransactionRow> ReadRows => _rows.Locked.Where(static row => !row.IsFlushed);
 
-    /// <summary>All commands only check, delete or replace their keys.</summary>
+    /// <summary>
+    /// Whether all commands only test, delete or replace their keys, so that the old values are not needed.
+    /// </summary>
     private bool IgnoresValues => Session.View.Map!.Level >= ClusterLevel.HoldsWithoutValues
         && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(static command =>
             command.Spec.Has(CommandTraits.IgnoresValues) || command.Spec.IsPlainSet(command.Arguments)));
@@ -146,7 +159,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
     }
 
-    /// <summary>The client is gone. Releases the holds, unless a commit by partition has taken them over.</summary>
+    /// <summary>
+    /// Called when the client has disconnected. Releases the holds, unless a per-partition commit has taken them over.
+    /// </summary>
     public void Close()
     {
         _context.ReleaseMemory();
@@ -205,7 +220,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
     }
 
-    /// <summary>The body has run to its end. Fetches whatever it lacked, or commits.</summary>
+    /// <summary>
+    /// Called when the body has run to its end. Fetches any rows or remote results that it lacked, or commits.
+    /// </summary>
     public void OnBodyDone()
     {
         if (!transaction.IsIncomplete)
@@ -235,7 +252,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         body.OnDone(transaction);
     }
 
-    /// <summary>A hold was lost or a key has changed. Releases all keys, and starts over.</summary>
+    /// <summary>Releases all keys and starts over, after a hold was lost or a key has changed.</summary>
     public void RunAgain()
     {
         ReleaseAll();
@@ -346,8 +363,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Has coordinators try the commands that the last run had for large rows. After a flush, such rows are fetched
-    /// whole instead. Returns false if there is nothing to ask.
+    /// Asks coordinators to evaluate the last run's commands on large rows. After a flush, such rows are fetched in
+    /// full instead. Returns false if there is nothing to request.
     /// </summary>
     private bool TryEvaluateRemotely()
     {
@@ -375,8 +392,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Has a quorum confirm that each key is unchanged. That is not enough for a row that may be an incomplete write,
-    /// which could still be lost. A batch without the run's changes rewrites such rows, and the run is repeated.
+    /// Asks a quorum to confirm that each key is unchanged. That is not enough for a row whose last write may not have
+    /// reached a quorum, because that write could still be lost. A batch without the run's changes rewrites such rows,
+    /// and the run is repeated.
     /// </summary>
     private void ValidateReads(Action<bool> onValidated)
     {
@@ -396,7 +414,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (transaction.IsIncomplete || transaction.Overflow != OutboxOverflow.None
             || _rows.Locked.Any(static row => row.IsRemote && !row.Remote!.AreKnown))
         {
-            RunAgain(); // with the outboxes that the rewrite needs
+            RunAgain(); // the next attempt also holds the outboxes that the rewrite needs
             return;
         }
         foreach (TransactionRow row in _rows.Locked)
@@ -405,7 +423,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         BeginBatch(Phase.Rewriting);
     }
 
-    /// <summary>A row that is only written again loses its expired data too, so its feeds need an entry.</summary>
+    /// <summary>
+    /// Adds change feed entries for expired data, because even a rewrite of an unchanged row removes that data.
+    /// </summary>
     private void ReportExpiries()
     {
         for (int index = 0; index < _rows.Count; index++)
@@ -589,8 +609,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     /// <summary>
     /// Runs a blocking command again with new holds on its outboxes only, after a conflict with a feed's relay.
-    /// Releasing its key would let the next blocked client overtake it. The key's promised version can be used again,
-    /// because no replica stores the rows of an aborted batch.
+    /// Releasing its key would let the next blocked client overtake it. The version that the key's hold reserved can be
+    /// used again, because no replica stores the rows of an aborted batch.
     /// </summary>
     private bool TryRenewOutboxes(HeldCommit commit)
     {
@@ -649,7 +669,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private void OnCommitted()
     {
         bool isLegacy = Session.View.Map!.Level < ClusterLevel.AtomicCommits;
-        if (body is not RowsAfterFlush) // the script's own transaction is counted
+        if (body is not RowsAfterFlush) // the script's outer transaction is counted instead
             Session.Node.Shards[0].WriteCounts.CountFromSession(isLegacy ? WriteRoute.Legacy : WriteRoute.Holds);
         _rows.AddExpiredEvents(transaction);
         transaction.End();
@@ -661,7 +681,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         transaction.ReportFailure(error);
     }
 
-    /// <summary>Fails with an error that invalid reads may have caused, for example by naming the wrong keys.</summary>
+    /// <summary>
+    /// Fails with the error if the reads so far are valid, and otherwise retries. Inconsistent reads may have caused
+    /// the error, for example by making a script use the wrong keys.
+    /// </summary>
     private void FailIfValid(byte[] error) => ValidateReads(isValid =>
     {
         if (!isValid)

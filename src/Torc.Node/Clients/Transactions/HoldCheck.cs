@@ -5,8 +5,9 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Extends holds, and has a quorum confirm that each key is unchanged. A hold alone does not prove that, because it
-/// keeps out only the requests that pass through its coordinator.
+/// Extends a transaction's holds (reservations of keys at their coordinators), and asks a quorum to confirm that each
+/// key is unchanged. A hold alone does not prove that, because it blocks only the requests that pass through its
+/// coordinator.
 /// </summary>
 internal sealed class HoldCheck
 {
@@ -26,7 +27,7 @@ internal sealed class HoldCheck
 
     public bool IsDone => _outstanding == 0;
 
-    /// <summary>A hold has ended, or its key may have changed.</summary>
+    /// <summary>Whether any hold has ended, or its key may have changed.</summary>
     public bool IsLost { get; private set; }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)

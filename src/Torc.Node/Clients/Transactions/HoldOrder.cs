@@ -4,7 +4,10 @@ using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>Decides which keys a <see cref="Transaction"/> asks to hold next, and whether it may wait for them.</summary>
+/// <summary>
+/// Decides which keys a <see cref="Transaction"/> asks to hold (reserve at their coordinators) next, and whether it may
+/// wait for them.
+/// </summary>
 /// <remarks>
 /// A transaction waits for the keys of one partition at a time, and only while it holds no key of that partition or a
 /// later one, so transactions cannot deadlock. Partition numbers are the only order on which all nodes always agree: an
@@ -22,9 +25,12 @@ internal sealed class HoldOrder(TransactionRows rows)
 
     private const int TriedKeysMin = 16;
 
-    private int _triedKeysMax = Transaction.KeysMax; // shrinks under contention, which wastes the keys after a refusal
+    // Limits a round that does not wait. It shrinks under contention, because the holds after a refused key are wasted.
+    private int _triedKeysMax = Transaction.KeysMax;
 
-    /// <summary>A key that could not be waited for was in use, so the next round waits for its partition.</summary>
+    /// <summary>
+    /// Whether a key that was requested without waiting was in use, so that the next round must wait for its partition.
+    /// </summary>
     public bool WasRefused { get; private set; }
 
     /// <summary>Whether the keys from the latest call of <see cref="TakeNext"/> may be waited for.</summary>
@@ -39,8 +45,10 @@ internal sealed class HoldOrder(TransactionRows rows)
         : (session.View.Map.ReplicasOf(partition)[0] * ClusterMap.PartitionsMax) + session.Node.ShardOf(partition);
 
     /// <summary>Adds the keys to ask for next to an empty list. It stays empty if all keys are held.</summary>
-    /// <param name="into">The list.</param>
-    /// <param name="keysMax">Limits the keys. After a refusal, it should allow for a whole partition.</param>
+    /// <param name="into">Receives the rows of the keys.</param>
+    /// <param name="keysMax">
+    /// The maximum number of keys. After a refusal, it should allow for a whole partition.
+    /// </param>
     public void TakeNext(List<TransactionRow> into, int keysMax)
     {
         rows.Sort();
@@ -67,7 +75,7 @@ internal sealed class HoldOrder(TransactionRows rows)
             _triedKeysMax = Math.Min(Transaction.KeysMax, 2 * _triedKeysMax);
     }
 
-    /// <summary>Returns the keys to release, because a key that could not be waited for was in use.</summary>
+    /// <summary>Returns the keys to release after a key that was requested without waiting was in use.</summary>
     public List<TransactionRow> OnRefused(int triedKeys)
     {
         WasRefused = true;

@@ -1,6 +1,9 @@
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>Reads the code that a transaction calls before it begins, because it cannot wait for that later.</summary>
+/// <summary>
+/// Loads the scripts and functions that a transaction calls before the transaction begins, because it cannot wait for
+/// them later.
+/// </summary>
 internal interface IScriptLoader
 {
     bool IsWaiting { get; }
@@ -8,6 +11,8 @@ internal interface IScriptLoader
     /// <summary>Runs calls with the functions that were read, even if the node's cache has changed since.</summary>
     IScriptCommand Command { get; }
 
-    /// <summary>Takes a reply to any request of the plan. Returns false if it is an error that ends the load.</summary>
+    /// <summary>
+    /// Handles the reply to any request that EXEC has issued. Returns false if it is an error that ends the load.
+    /// </summary>
     bool TryAccept(int part, ReadOnlySpan<byte> reply);
 }

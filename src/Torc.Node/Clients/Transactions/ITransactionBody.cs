@@ -5,49 +5,66 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>How far a transaction's body has run.</summary>
 internal enum TransactionOutcome
 {
-    /// <summary>To its end: what it changed is to be written, unless a key was lacking.</summary>
+    /// <summary>
+    /// The body has finished. Its writes are to be committed, unless it used a key that was not loaded yet.
+    /// </summary>
     Done,
 
-    /// <summary>It waits for something else; <see cref="Transaction.Continue"/> follows.</summary>
+    /// <summary>The body is suspended, and calls <see cref="Transaction.Continue"/> when it resumes.</summary>
     Waits,
 }
 
-/// <summary>The commands or script that a <see cref="Transaction"/> runs on its locked rows.</summary>
+/// <summary>
+/// The commands or script that a <see cref="Transaction"/> runs. A body may run several times before it commits.
+/// </summary>
 internal interface ITransactionBody
 {
-    /// <summary>After the latest run, the command has more to do before the connection's next one may run.</summary>
+    /// <summary>
+    /// Whether, after the latest run, the command has more to do (such as blocking) before the next pipelined command
+    /// may run.
+    /// </summary>
     bool EndsSeries => false;
 
-    /// <summary>Not null if the body is a plain command that only runs as a transaction to keep its order.</summary>
+    /// <summary>
+    /// The key statistics of a plain command that runs as a transaction only to keep its order, or null for other
+    /// bodies.
+    /// </summary>
     KeyUsage? Usage => null;
 
-    /// <summary>The body is a plain command that only reads. See <c>Workspace.IsReading</c>.</summary>
+    /// <summary>Whether the body is a plain command that only reads. See <c>Workspace.IsReading</c>.</summary>
     bool IsRead => false;
 
-    /// <summary>No group can commit the transaction. Returns true if the body then runs in another way.</summary>
+    /// <summary>
+    /// Called when the transaction cannot commit optimistically. Returns true if the body runs by another route,
+    /// instead of holding (reserving) its keys.
+    /// </summary>
     bool TryRunWithoutHolds(Transaction unit) => false;
 
-    /// <summary>Another node can run it from its commands alone, and nothing but its reply has to come back.</summary>
+    /// <summary>
+    /// Whether another node can run the body from its commands alone, and only needs to return the reply.
+    /// </summary>
     bool IsPortable => false;
 
-    /// <summary>The replicas already have the chunks of any manifest that the body writes.</summary>
+    /// <summary>Whether the replicas already have the chunks of any large value that the body writes.</summary>
     bool HasStoredChunks => false;
 
-    /// <summary>The commands between MULTI and EXEC, or null if the transaction is its call.</summary>
+    /// <summary>The commands between MULTI and EXEC, or null if the transaction consists of a single command.</summary>
     IReadOnlyList<Request>? QueuedCommands => null;
 
-    /// <summary>Where the replies of its commands begin within the reply to its call.</summary>
+    /// <summary>The offset in the client's reply at which the replies of this transaction's commands begin.</summary>
     int ReplyStart => 0;
 
-    /// <summary>Runs all from the start.</summary>
+    /// <summary>Runs the body from the start.</summary>
     TransactionOutcome Run(Transaction unit);
 
     /// <summary>Continues the run that <see cref="Transaction.TryValidateReads"/> has suspended.</summary>
     void OnValidated(Transaction unit) => throw new InvariantException("this transaction makes no external changes");
 
-    /// <summary>What was run counts, or nothing was changed.</summary>
+    /// <summary>Called when the latest run has committed, or has ended without changes.</summary>
     void OnDone(Transaction unit);
 
-    /// <summary>Nothing of it counts, or nobody can say: an error, without its mark.</summary>
+    /// <summary>
+    /// Called when the transaction has failed or its outcome is unknown. The error text has no leading '-'.
+    /// </summary>
     void OnFailed(Transaction unit, ReadOnlySpan<byte> error);
 }

@@ -4,7 +4,10 @@ using Torc.Node.Replication.Homes;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>Where the declared keys of some transactions are stored, which decides where those run.</summary>
+/// <summary>
+/// Collects where the declared keys of some transactions are stored, which decides where the transactions run. A busy
+/// key may have a route to a home, the one shard that runs all transactions on that key.
+/// </summary>
 internal struct KeyPlacement(TorcNode node, ClusterMap map)
 {
     private readonly bool _isStandalone = node.Shards.Count == 1 && map.Nodes.Count == 1;

@@ -11,7 +11,8 @@ namespace Torc.Node.Clients.Transactions;
 /// outside one: hit and miss counts, the keymiss notification, the key's access time and hot-key samples.
 /// </summary>
 /// <remarks>
-/// Counts and notifications wait for the commit, because the command may run several times. The rest are estimates.
+/// Counts and notifications wait for the commit, because the command may run several times. Access times and samples
+/// are only estimates, so repeating them is harmless.
 /// </remarks>
 internal sealed class KeyUsage
 {

@@ -3,36 +3,47 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// One call's part of <see cref="TransactionMemory"/>. The size of a value is known only once it is held, so the call
-/// asks for its keys in rounds, estimates the next round from the values that it holds, and reserves memory for that.
+/// One command's share of <see cref="TransactionMemory"/>. The size of a value is known only once the transaction holds
+/// its key (has reserved and read it). The command therefore requests its keys in rounds, estimates the next round from
+/// the values that it holds, and reserves memory for that round.
 /// </summary>
-/// <remarks>A call must hold no key while it waits here, because the calls that have the memory may need it.</remarks>
+/// <remarks>
+/// A command must hold no keys while it waits for memory, because the commands that have the memory may need those
+/// keys.
+/// </remarks>
 internal sealed class MemoryReservation(TransactionMemory memory)
 {
     private const int Copies = TransactionMemory.CopiesOfValue;
 
-    /// <summary>The copies that exist as soon as a key is held. The others come with the commit or the reply.</summary>
+    /// <summary>
+    /// The number of in-memory copies of a value that exist as soon as its key is held. The others are made for the
+    /// commit or the reply.
+    /// </summary>
     private const int HeldCopies = Copies / 2;
 
     /// <summary>The size of the first round, for which there is no estimate.</summary>
     private const int FirstKeysMax = 4;
 
-    /// <summary>A later round asks for about this part of the limit.</summary>
+    /// <summary>A later round requests values that total about 1/16 of the limit.</summary>
     private const int RoundOneIn = 16;
 
-    /// <summary>A round has at most this multiple of the keys on which the estimate rests.</summary>
+    /// <summary>A round has at most this many times as many keys as the estimate is based on.</summary>
     private const int GrowthFactor = 16;
 
-    /// <summary>A call that needs less than this part of the limit reserves nothing.</summary>
+    /// <summary>A command that needs less than 1/128 of the limit reserves nothing.</summary>
     private const int UnreservedOneIn = 128;
 
-    /// <summary>If the host has made no room in this time, the call runs without it and does not ask again.</summary>
+    /// <summary>
+    /// If the server has not freed enough memory within this time, the command proceeds anyway and does not wait for it
+    /// again.
+    /// </summary>
     private const long RoomWaitMicrosMax = 1_000_000;
 
     private Phase _phase;
     private long _bytes;
     private long _unusedBytes; // the part of the reservation that is not allocated yet
-    private long? _queuedMicros; // of the first reservation, so that a larger one keeps its place
+    // When the first reservation was queued. A larger reservation keeps that position in the queue.
+    private long? _queuedMicros;
     private long _reservedMicros;
     private bool _waitsForRoom = true;
     private long _averageValueBytes = 1;
@@ -61,7 +72,9 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>Plans the next round. Returns false if the call has to pause, and then ask again.</summary>
     /// <param name="heldBytes">The size of the values that the call holds.</param>
     /// <param name="missingKeys">The number of keys that it does not hold yet.</param>
-    /// <param name="asksForAll">The round has all keys whose values are expected to fit within the limit.</param>
+    /// <param name="asksForAll">
+    /// Whether the round should include all keys whose values are expected to fit within the limit.
+    /// </param>
     /// <param name="nowMicros">The monotonic time.</param>
     public bool TryCover(long heldBytes, int missingKeys, bool asksForAll, long nowMicros)
     {

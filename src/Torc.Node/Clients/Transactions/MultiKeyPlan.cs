@@ -7,11 +7,11 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Runs a single command on several keys, such as SMOVE, RENAME or MGET, as a <see cref="Transaction"/>.
 /// </summary>
-/// <param name="readUsage">Not null for a plain read, such as MGET.</param>
+/// <param name="readUsage">The key statistics of a plain read such as MGET, or null for other commands.</param>
 internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, ITransactionBody
 {
     private Transaction _transaction = null!;
-    private DatabaseWideCommand? _keyByKey; // runs the command outside the transaction, which has too many keys
+    private DatabaseWideCommand? _keyByKey; // runs the command non-atomically if it has too many keys for a transaction
 
     public KeyUsage? Usage => readUsage;
 
@@ -22,7 +22,8 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
     public override void Start(PlanContext context)
     {
         if (IsRead)
-            context.Call.WriteLevel = context.Call.ReadLevel; // a hold reads at the write level
+            // If the transaction has to hold (reserve) its keys, it reads them at the write level.
+            context.Call.WriteLevel = context.Call.ReadLevel;
         Prepare(context).Begin();
     }
 
@@ -62,7 +63,8 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
     public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
     {
         unit.Context.Reply.Clear();
-        // The roll-ups of TS.MADD can exceed the limit although the keys in its arguments do not.
+        // TS.MADD also writes the roll-ups (downsampled series) of its keys, so it can exceed the key limit even if its
+        // arguments do not.
         if (unit.Rows.CountKeys() > Transaction.KeysMax && unit.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
         {
             _keyByKey = new DatabaseWideCommand(unit.Context, unit.Context.Call, transaction: null);

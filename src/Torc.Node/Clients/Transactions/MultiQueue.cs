@@ -15,12 +15,15 @@ internal sealed class MultiQueue(Session session)
 
     public long ArgumentBytes { get; private set; }
 
-    /// <summary>A command was refused: EXEC will run none.</summary>
+    /// <summary>Whether a command was refused, so that EXEC will abort.</summary>
     public bool IsFailed { get; private set; }
 
     public void Fail() => IsFailed = true;
 
-    /// <summary>A command was not admitted, for which <paramref name="reply"/> has the error. When it is EXEC itself, that ends the transaction.</summary>
+    /// <summary>
+    /// Marks the transaction as failed after a command was refused with the error in <paramref name="reply"/>. If the
+    /// command is EXEC itself, the transaction is discarded.
+    /// </summary>
     public void OnRefused(Request request, ByteWriter reply)
     {
         Fail();
@@ -32,7 +35,7 @@ internal sealed class MultiQueue(Session session)
         session.EndTransaction();
     }
 
-    /// <summary>Whether a command runs at once, although others are gathered.</summary>
+    /// <summary>Whether a command runs immediately inside MULTI instead of being queued.</summary>
     public static bool RunsAtOnce(CommandSpec spec) => spec.Has(CommandTraits.NotQueued);
 
     /// <summary>Refuses MULTI or WATCH inside MULTI. Valkey then aborts the transaction, but Redis does not.</summary>
@@ -50,7 +53,7 @@ internal sealed class MultiQueue(Session session)
         Fail();
     }
 
-    /// <summary>Keeps a copy of a command for EXEC, and answers.</summary>
+    /// <summary>Queues a copy of a command for EXEC, and writes QUEUED or an error.</summary>
     public void Add(Request request, ByteWriter reply)
     {
         if (request.Spec.Has(CommandFlags.NoMulti)
@@ -80,8 +83,9 @@ internal sealed class MultiQueue(Session session)
     }
 
     /// <summary>
-    /// Returns the end of the transaction that starts at a position, or that position if its command runs alone.
-    /// Each call must start at or after the previous result.
+    /// Database-wide commands can split the queue into several transactions. Returns the end of the transaction that
+    /// starts at a position, or that position if its command runs outside any transaction. Each call must start at or
+    /// after the previous result.
     /// </summary>
     public int EndOfTransaction(int start)
     {
@@ -104,7 +108,8 @@ internal sealed class MultiQueue(Session session)
             || request.Spec.Has(CommandTraits.SplitsTransaction));
 
     /// <summary>
-    /// An index query splits the queue too, because only a commit puts earlier writes into the index.
+    /// Whether a command must run between two transactions. Besides database-wide changes, this applies to index
+    /// queries, because only a commit puts earlier writes into the index.
     /// </summary>
     private static bool SplitsTransaction(Request request) =>
         IsDatabaseWideChange(request)

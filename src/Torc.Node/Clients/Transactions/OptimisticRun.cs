@@ -12,9 +12,9 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to a shard that has
-/// some of their keys. The shard runs them (<see cref="TransactionGroups"/>), or sends them to the home of their keys
-/// (<see cref="ShardHomes"/>).
+/// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to a shard that has some
+/// of their keys. The shard runs them (<see cref="TransactionGroups"/>), or sends them to the keys' home, the one shard
+/// that runs all transactions on a set of busy keys (<see cref="ShardHomes"/>).
 /// </summary>
 /// <remarks>
 /// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during
@@ -51,7 +51,10 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     /// <summary>Whether a committed transaction has messages or notifications to publish.</summary>
     public bool Publishes => _transactions.Take(Committed).Any(static transaction => transaction.Publishes);
 
-    /// <summary>Returns null if the transaction needs holds.</summary>
+    /// <summary>
+    /// Starts the run. Returns null if the transaction cannot run optimistically, and must hold (reserve) its keys
+    /// instead.
+    /// </summary>
     public static OptimisticRun? TryBegin(Transaction first, bool takesPipeline)
     {
         PlanContext context = first.Context;
@@ -142,7 +145,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Transaction next = _transactions[Committed];
         bool canReach = _shard.Node.IsCompleteHere(route.Partition)
             || (_shard.View.Map!.Level >= ClusterLevel.Homes && PortableTransactions.IsPortable(next));
-        bool isBetter = HomeRoute.Better(next.Detour, route) != next.Detour; // so that detours cannot form a cycle
+        // Rerouting only ever picks a better route, so it cannot form a cycle.
+        bool isBetter = HomeRoute.Better(next.Detour, route) != next.Detour;
         _detour = canReach && isBetter && route != Route ? route : null;
         return _detour is not null;
     }

@@ -11,19 +11,20 @@ namespace Torc.Node.Clients.Transactions;
 /// commands around it.
 /// </summary>
 /// <remarks>
-/// The command never takes holds. If no group can commit it, the plan ends with <see cref="RunsAlone"/>, and
-/// <see cref="CommandScheduler"/> sends it like a lone command. It then has that command's hints and errors.
+/// The command never holds (reserves) its key. If no group can commit it, the plan ends with <see cref="RunsAlone"/>,
+/// and <see cref="CommandScheduler"/> sends it like an unpipelined command, with the same hinted handoff and errors.
 /// </remarks>
 internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
 {
     /// <summary>
-    /// These commands need what only the stored row has, such as its final version, its idle time or its chunks.
+    /// Marks the commands that need information that only the stored row has, such as its final version, its idle time
+    /// or its chunks.
     /// </summary>
     private const CommandFlags NeedsStoredRow = CommandFlags.NoMulti | CommandFlags.UpdatesRange;
 
     private Transaction? _transaction;
 
-    /// <summary>The command has not run, and must be sent by itself.</summary>
+    /// <summary>Whether the command has not run, and must be sent by itself.</summary>
     public bool RunsAlone { get; private set; }
 
     public KeyUsage Usage { get; } = new();
@@ -97,7 +98,10 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
             };
     }
 
-    /// <summary>Waits for the plan's own requests first, because nothing could take their replies afterward.</summary>
+    /// <summary>
+    /// Ends the plan so that the command is sent by itself. It first waits for the plan's own requests, because nothing
+    /// could handle their replies afterward.
+    /// </summary>
     private void RunAlone(PlanContext context)
     {
         RunsAlone = true;

@@ -5,12 +5,13 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Commits a script that has written keys of a database after flushing it. The flush is newer than the promises behind
-/// their holds, so a second transaction takes the keys again, and overwrites what other clients wrote since the flush.
-/// It inherits the holds on the script's other keys. If one of those has changed after all, the script runs again.
+/// Commits a script that has written keys of a database after flushing it. The script's holds (key reservations) carry
+/// versions from before the flush, which would therefore delete the writes. A second transaction holds the keys again,
+/// and overwrites anything that other clients wrote since the flush. It inherits the holds on the script's other keys.
+/// If one of those keys has changed, the script runs again.
 /// </summary>
 /// <param name="rows">The keys of the script's transaction.</param>
-/// <param name="wallMs">The time at which it ran.</param>
+/// <param name="wallMs">The Unix time at which the script ran.</param>
 /// <param name="onDone">Called at the end, with true if the keys were written.</param>
 /// <param name="outer">The body of the script's transaction.</param>
 internal sealed class RowsAfterFlush(

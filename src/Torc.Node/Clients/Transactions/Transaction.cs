@@ -1,8 +1,9 @@
-// Runs commands as one: MULTI … EXEC, a script, or a command on several keys. See docs/internals/transactions.md.
+// Runs commands atomically: MULTI … EXEC, a script, or a command on several keys. See docs/internals/transactions.md.
 //
-// A transaction first runs optimistically on a shard of this node (OptimisticRun). If that is not possible or keeps
-// failing, it holds its keys before it runs (HeldRun). This class chooses between the two, and has the state that the
-// body sees in both: the rows, the time, and the messages and notifications to publish after the commit.
+// A transaction first runs optimistically within one turn (processing pass) of a shard (OptimisticRun). If that is not
+// possible or keeps failing, it holds its keys, which reserves them at their coordinators, before it runs (HeldRun).
+// This class chooses between the two, and has the state that the body sees in both: the rows, the time, and the
+// messages and notifications to publish after the commit.
 
 using System.Text;
 using Torc.Core.Cells;
@@ -37,13 +38,13 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private OptimisticRun? _optimistic;
     private HeldRun? _held;
     private FlushState? _flushes;
-    private OutboxWriter? _outboxes; // of the current run
+    private OutboxWriter? _outboxes; // writes the current run's change feed entries
     private int _holderWaits, _holderPart;
 
     /// <summary>Which replies the transaction is waiting for.</summary>
     private enum Phase
     {
-        /// <summary>None: it has not begun, or an optimistic run has decided its outcome.</summary>
+        /// <summary>No replies. The transaction has not begun, or an optimistic run has decided its outcome.</summary>
         Idle,
 
         Optimistic,
@@ -51,7 +52,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         /// <summary>A read is queued behind another transaction's hold (<see cref="WaitForHolder"/>).</summary>
         AwaitingHolder,
 
-        /// <summary>It has committed on the only replica, and may publish once the log has its changes.</summary>
+        /// <summary>
+        /// The transaction has committed on the only replica, and may publish its messages once the log has its writes.
+        /// </summary>
         AwaitingLog,
 
         /// <summary>See <see cref="HeldRun"/>.</summary>
@@ -60,19 +63,26 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public PlanContext Context => context;
 
-    /// <summary>It runs in a turn of a shard: the session is not to be touched, and nothing can be waited for.</summary>
+    /// <summary>
+    /// Whether the body is running in a shard's turn, where it must neither modify the session nor wait.
+    /// </summary>
     public bool IsInTurn => Workspace is not null;
 
-    /// <summary>The rows that it runs on during a turn of a shard.</summary>
+    /// <summary>The rows on which the body runs during a shard's turn, or null outside a turn.</summary>
     public Workspace? Workspace { get; private set; }
 
-    /// <summary>The keys in the call's arguments are declared, in addition to those from <see cref="Add"/>.</summary>
+    /// <summary>
+    /// Whether the keys in the command's arguments are declared, in addition to those from <see cref="Add"/>.
+    /// </summary>
     public bool UsesKeysOfCall { get; init; }
 
     /// <summary>How an <see cref="OptimisticRun"/> ended for this transaction; null if none has tried it.</summary>
     public BatchOutcome? OptimisticOutcome { get; set; }
 
-    /// <summary>The route to a large row, if an earlier <see cref="OptimisticRun"/> has stopped at one.</summary>
+    /// <summary>
+    /// The route to the shard that stores a large row, if an earlier <see cref="OptimisticRun"/> stopped because it
+    /// needed that row.
+    /// </summary>
     public HomeRoute? Detour { get; set; }
 
     public ITransactionBody Body => body;
@@ -80,7 +90,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public ConsistencyLevel WriteLevel =>
         Levels.AtLeastQuorumOfAll(body.IsRead ? context.Call.ReadLevel : context.Call.WriteLevel);
 
-    /// <summary>CLIENT TRACKING takes a plain command's keys from its arguments, and otherwise from the run.</summary>
+    /// <summary>
+    /// Whether the run must report its reads for CLIENT TRACKING. A plain command need not, because its keys are taken
+    /// from its arguments.
+    /// </summary>
     public bool ReportsReads => body.Usage is null && context.Session.Broker.Reads is not null;
 
     public ReadOnlySpan<byte> PendingEvents => _events is null ? default : _events.Written;
@@ -90,7 +103,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>See <see cref="ITransactionBody.EndsSeries"/>.</summary>
     public bool EndsSeries => body.EndsSeries;
 
-    /// <summary>The transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
+    /// <summary>Whether this transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
     private bool FollowsFlush => body is RowsAfterFlush;
 
     private bool MayWrite => context.Call.Spec?.Has(CommandFlags.ReadOnly) != true;
@@ -106,7 +119,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public FlushState Flushes => _flushes ??= new FlushState();
 
-    /// <summary>Set by <see cref="Begin"/>, because an earlier pipelined call may block after construction.</summary>
+    /// <summary>
+    /// When the transaction began. <see cref="Begin"/> sets it, because an earlier pipelined command may block after
+    /// this object is constructed.
+    /// </summary>
     public long? StartedMicros { get; private set; }
 
     /// <summary>The time that all commands of a run see.</summary>
@@ -131,15 +147,20 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>
-    /// The run has used a key that is not held, or a command that a large row's coordinator has not tried. It only
-    /// serves to discover those, and is repeated.
+    /// Whether the run has used a key that is not held, or a command that a large row's coordinator has not evaluated
+    /// yet. Such a run only discovers what is needed, and is repeated.
     /// </summary>
     public bool IsIncomplete { get; set; }
 
-    /// <summary>If so, all runs must see the same time, or a script might never repeat its commands.</summary>
+    /// <summary>
+    /// Whether any row is so large that its coordinator evaluates the commands. All runs must then see the same time,
+    /// or a script might issue different commands in every run.
+    /// </summary>
     public bool HasRemoteRows { get; private set; }
 
-    /// <summary>The row of a key, to be run on.</summary>
+    /// <summary>
+    /// Returns a key's row for a command to run on. If the row is not loaded, the run becomes incomplete.
+    /// </summary>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
         TransactionRow row =
@@ -148,7 +169,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         return row;
     }
 
-    /// <summary>Names a key before the start.</summary>
+    /// <summary>Declares a key before the transaction begins.</summary>
     public void Add(byte keyspace, ReadOnlySpan<byte> key) => Rows.FindOrAdd(keyspace, key);
 
     public void Begin()
@@ -192,7 +213,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         return true;
     }
 
-    /// <summary>Takes what the transaction has produced at its home, as if it had run here.</summary>
+    /// <summary>
+    /// Adopts the reply and messages that the transaction produced at its home (the shard on another node that ran it),
+    /// as if it had run here.
+    /// </summary>
     public void TakeResult(CallResult result)
     {
         Forget();
@@ -222,7 +246,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
     }
 
-    /// <summary>Holds the outboxes together with the declared keys, which saves a run and a round trip.</summary>
+    /// <summary>
+    /// Declares the keys' outboxes, the rows that buffer change feed entries. Holding them together with the keys saves
+    /// a run and a round trip.
+    /// </summary>
     private void AddOutboxes()
     {
         FeedTable feeds = context.Session.View.Map!.Feeds;
@@ -234,7 +261,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>Returns false if the prefetcher had no room for all keys of the call.</summary>
-    /// <param name="prefetcher">Gets the keys.</param>
+    /// <param name="prefetcher">The prefetcher to add the keys to.</param>
     /// <param name="previous">The arguments of the call before this one. Keys that repeat them are skipped.</param>
     public bool TryPrefetchKeys(Prefetcher prefetcher, CommandBuffer previous)
     {
@@ -322,7 +349,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) =>
         (IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
 
-    /// <summary>The client is gone. Releases the holds that no commit needs.</summary>
+    /// <summary>Called when the client has disconnected. Releases the holds that no commit needs.</summary>
     public void Close()
     {
         _optimistic?.Abandon();
@@ -376,12 +403,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>
-    /// Returns true if the reads so far are known to be from one moment. Otherwise it validates them, and then either
-    /// calls <see cref="ITransactionBody.OnValidated"/> or starts another run.
+    /// Returns true if the reads so far are known to be from a single point in time. Otherwise it validates them, and
+    /// then either calls <see cref="ITransactionBody.OnValidated"/> or starts another run.
     /// </summary>
     public bool TryValidateReads() => _held?.TryValidateReads() ?? true;
 
-    /// <summary>The current run has flushed a database, or made another change that no abort can undo.</summary>
+    /// <summary>
+    /// Records that the current run has flushed a database, or made another change that no abort can undo.
+    /// </summary>
     /// <param name="isReplay">An earlier run has made the change, and this one has received the recorded reply.</param>
     public void OnExternalChange(bool isReplay)
     {
@@ -389,14 +418,19 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         Flushes.OnChange(isReplay);
     }
 
-    /// <summary>The script has flushed one database, or all if <paramref name="keyspace"/> is null.</summary>
+    /// <summary>
+    /// Records that the script has flushed one database, or all if <paramref name="keyspace"/> is null.
+    /// </summary>
     public void Flush(byte? keyspace) =>
         Flushes.Flush(Rows.Locked.Where(row => keyspace is null || row.Keyspace == keyspace));
 
     /// <summary>Ends the transaction without any change.</summary>
     public void Discard() => Held.Discard();
 
-    /// <summary>Like <see cref="Discard"/>, for an error that invalid reads may have caused.</summary>
+    /// <summary>
+    /// Like <see cref="Discard"/>, but retries instead if the reads were inconsistent, because that may have caused the
+    /// error.
+    /// </summary>
     public void DiscardIfValid() => Held.DiscardIfValid();
 
     /// <summary>A hold was lost. Releases the others, and starts over.</summary>
@@ -420,7 +454,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _rows?.Return();
     }
 
-    /// <summary>Every error but TIMEOUT promises that nothing has changed, which is false after a flush.</summary>
+    /// <summary>
+    /// Reports an error to the body. After a flush the error becomes a TIMEOUT, because every other error promises that
+    /// nothing has changed.
+    /// </summary>
     public void ReportFailure(ReadOnlySpan<byte> error)
     {
         if (_flushes is { HasChanges: true } || FollowsFlush)

@@ -10,7 +10,7 @@ namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
 /// Sends the chunks of a transaction's large values to the replicas, so that the commit only has to write chunk
-/// manifests.
+/// manifests. A paged collection consists of tree nodes, which are sent like chunks, and a journal of recent changes.
 /// </summary>
 /// <remarks>
 /// A value that the transaction created is split here. For a manifest that RENAME, COPY or MOVE has read, the chunks
@@ -18,7 +18,7 @@ namespace Torc.Node.Clients.Transactions;
 /// </remarks>
 internal sealed class TransactionChunks(PlanContext context)
 {
-    /// <summary>Without bytes it has to be fetched first.</summary>
+    /// <summary>A chunk to send. If its bytes are empty, it must first be fetched from the source key.</summary>
     private readonly record struct Part(
         TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes, ChunkFlags Flags = ChunkFlags.None, int Level = 0);
 
@@ -27,19 +27,22 @@ internal sealed class TransactionChunks(PlanContext context)
     private readonly Stack<Part> _nodes = []; // depth first, so that few are waiting
     private readonly Dictionary<int, Part> _asked = [];
     private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
-    private Part? _roots; // of the paged value that was added last
+    private Part? _roots; // the tree roots of the paged collection that was added last
     private Part? _staging;
     private long _journalFreshUntilMicros;
 
-    /// <summary>A branch may have any number of chunks below it, so it counts as many.</summary>
+    /// <summary>
+    /// The number of chunks that remain to be sent, or <see cref="int.MaxValue"/> if a pending branch node may have any
+    /// number below it.
+    /// </summary>
     public int Waiting => _nodes.Any(static node => node.Level > 1) ? int.MaxValue : _waiting.Count + _nodes.Count;
 
     public bool IsInFlight => _asked.Count > 0;
 
-    /// <summary>Without its mark. Null: all went well so far.</summary>
+    /// <summary>The first error, without its leading '-', or null.</summary>
     public byte[]? Error { get; private set; }
 
-    /// <summary>Notes the parts that a row needs. The row is a stub afterwards.</summary>
+    /// <summary>Queues the chunks that a row needs. Afterward, the row contains only their manifest.</summary>
     public void Add(TransactionRow row, Shard limits)
     {
         if (row.Manifest is { } moved)
@@ -64,8 +67,9 @@ internal sealed class TransactionChunks(PlanContext context)
     }
 
     /// <summary>
-    /// No key is held, so after the last node there is time for the replicas to confirm that they have them all
-    /// (<see cref="Replication.Paging.TreeStaging"/>).
+    /// Asks the replicas to confirm, after the last tree node, that they have all nodes
+    /// (<see cref="Replication.Paging.TreeStaging"/>). This takes time, so call it only while the transaction holds no
+    /// keys.
     /// </summary>
     public void StageTrees() => _staging = _roots;
 
@@ -81,7 +85,7 @@ internal sealed class TransactionChunks(PlanContext context)
     public void OnReply(int number, ReadOnlySpan<byte> reply)
     {
         if (!_asked.Remove(number, out Part part))
-            return; // of a key that was let go
+            return; // the reply to the release of a key
         if (ReplyReader.IsError(reply))
             Error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (part.Bytes.IsEmpty)
@@ -98,7 +102,10 @@ internal sealed class TransactionChunks(PlanContext context)
             _waiting.Enqueue(part);
     }
 
-    /// <summary>Copying a tree can take longer than replicas keep the chunks that no row refers to.</summary>
+    /// <summary>
+    /// Makes the journal's chunks be sent again if they were sent long ago, because copying a tree can take longer than
+    /// replicas keep unreferenced chunks.
+    /// </summary>
     private void ForgetOldJournal(TransactionRow row, ChunkManifest moved, Shard limits)
     {
         long nowMicros = context.Session.Now.MonotonicMicros;
@@ -108,7 +115,9 @@ internal sealed class TransactionChunks(PlanContext context)
         _known.ExceptWith(moved.Journal.Select(chunk => (row, chunk)));
     }
 
-    /// <summary>Only roots and branches are remembered, because the leaves are too many.</summary>
+    /// <summary>
+    /// Queues tree nodes. Only roots and branches are deduplicated, because there are too many leaves to remember.
+    /// </summary>
     private void AddNodes(TransactionRow row, IEnumerable<NodeAddress> nodes, bool areRoots = false)
     {
         foreach (NodeAddress node in nodes.Where(node => (node.Level == 0 && !areRoots) || _known.Add((row, node.Id))))

@@ -26,7 +26,8 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog, Categories = Slow, Group = "transactions", Since = "1.2.0", Level = ClusterLevel.Collections,
+            Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog,
+            Categories = Slow, Group = "transactions", Since = "1.2.0", Level = ClusterLevel.Collections,
             Traits = CommandTraits.NotQueued | CommandTraits.RunsTransaction,
             MakePlan = static () => new ExecPlan(), Complexity = "The sum of the costs of the queued commands",
             Summary = "Runs the queued commands as one transaction. The keys may be on any nodes, and other clients "
@@ -42,7 +43,8 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All, KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
+            Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All,
+            KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
             Traits = CommandTraits.NotQueued,
             Level = ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]",
             Complexity = "O(N) for N keys",
@@ -57,7 +59,10 @@ internal static class TransactionCommands
         },
     ];
 
-    /// <summary>A command was not admitted, and <paramref name="reply"/> has the error.</summary>
+    /// <summary>
+    /// Makes the next EXEC abort after a queued command or a WATCH was refused. <paramref name="reply"/> contains the
+    /// error.
+    /// </summary>
     public static void OnRefused(Session session, Request request, ByteWriter reply)
     {
         if (session.MultiQueue is { } transaction)
@@ -95,8 +100,8 @@ internal static class TransactionCommands
     }
 
     /// <summary>
-    /// Reads the version of each key, after it has waited for its turn if <see cref="WatchRetries"/> asks for that.
-    /// If a read fails, the next EXEC aborts.
+    /// Reads the version of each key. Under contention, it first queues behind other watchers (see
+    /// <see cref="WatchRetries"/>). If a read fails, the next EXEC aborts.
     /// </summary>
     private sealed class WatchPlan : PartsPlan
     {
@@ -130,7 +135,10 @@ internal static class TransactionCommands
             context.Finish();
         }
 
-        /// <summary>A key that is watched already stays as it was then.</summary>
+        /// <summary>
+        /// Collects the keys that are not watched yet. A key that is already watched keeps the version from its first
+        /// WATCH.
+        /// </summary>
         private void FindNewKeys(PlanContext context)
         {
             IEnumerable<WatchedKey> watched = context.Session.Watched.Keys

@@ -9,13 +9,16 @@ namespace Torc.Node.Clients.Transactions;
 
 /// <summary>Commits a transaction: sends its changed keys to their coordinators, one batch per partition.</summary>
 /// <remarks>
-/// It is used below cluster level 7, and is not atomic across partitions.
-/// A lock is lost when its coordinator dies before the write. If no key was changed, the transaction can run again.
-/// Otherwise the batch is sent once more, and the next coordinator writes it if its keys are still as they were read.
+/// This is the legacy protocol below cluster level (feature version) 7, and is not atomic across partitions. A hold,
+/// which reserves a key at its coordinator, is lost if that coordinator dies before the write. If no key was changed,
+/// the transaction can then run again. Otherwise the batch is sent once more, and the next coordinator writes it if its
+/// keys are unchanged since they were read.
 /// </remarks>
 internal sealed class TransactionCommit(PlanContext context, Instant now)
 {
-    /// <summary>The size of a batch, or half a record if that is less. Larger changes go key by key.</summary>
+    /// <summary>
+    /// The maximum size of a batch, which is also limited to half a log record. Larger changes are sent key by key.
+    /// </summary>
     private const int BatchBytesMax = 4 << 20;
 
     private readonly List<Batch> _batches = [], _lockLost = [];
@@ -29,7 +32,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     {
         Writing,
 
-        /// <summary>Some batches were written, and those that had lost their locks are sent once more.</summary>
+        /// <summary>Some batches were written, and those that had lost their holds are sent once more.</summary>
         WritingAgain,
     }
 
@@ -37,7 +40,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
 
     public bool IsCommitted => _keysWritten == _keys;
 
-    /// <summary>Some lock was lost, and no key was changed.</summary>
+    /// <summary>Whether a hold was lost but no key was changed, so that the transaction can be retried.</summary>
     public bool MayRunAgain => _keysWritten == 0 && _error is null;
 
     /// <summary>The reply to the client when not all keys were written.</summary>
@@ -64,7 +67,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
         if (!_inFlight.Remove(part, out Batch? batch))
-            return; // of a key that was released
+            return; // the reply to the release of a key
         OnWritten(batch, reply);
     }
 
@@ -82,7 +85,10 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         }
     }
 
-    /// <summary>A stub is refused if its parts are gone, so it precedes any delete.</summary>
+    /// <summary>
+    /// Writes the chunk manifests of large values first. A manifest is refused if its chunks are gone, so it must
+    /// succeed before anything, such as the source of a RENAME, is deleted.
+    /// </summary>
     private void WriteManifestsFirst()
     {
         List<Batch> stubs = _batches.FindAll(static batch => batch.IsStub);
@@ -122,7 +128,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         }
     }
 
-    /// <summary>Ends locks. Nobody waits for the replies.</summary>
+    /// <summary>Releases holds, without waiting for the replies.</summary>
     private void Release(IEnumerable<Batch> batches)
     {
         foreach (Batch batch in batches)
@@ -156,6 +162,6 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         return request;
     }
 
-    /// <summary>Keys of one partition, of which all are written or none.</summary>
+    /// <summary>Keys of one partition that are written atomically.</summary>
     private sealed record Batch(TransactionRow[] Rows, bool IsStub);
 }

@@ -20,10 +20,12 @@ internal readonly struct TransactionContext(
     /// <summary>The call's reply is appended to this buffer.</summary>
     public ByteWriter Reply => reply;
 
-    /// <summary>Whether a key certainly has a value of this type. If not, only a command can tell.</summary>
+    /// <summary>
+    /// Whether a key is known to have a value of this type. False means that a command must be run to find out.
+    /// </summary>
     public bool IsKnownToHold(int keyAt, RowKind kind) => executor.IsInTurn && RowOf(keyAt).Kind == kind;
 
-    /// <summary>See <see cref="TransactionRow.DeadlineMs"/>.</summary>
+    /// <summary>Returns a key's expiry time (see <see cref="TransactionRow.DeadlineMs"/>).</summary>
     public long DeadlineMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;
 
     /// <summary>Runs a command on one of the call's keys. The reply is valid until the next command runs.</summary>
@@ -46,7 +48,8 @@ internal readonly struct TransactionContext(
 
     /// <summary>
     /// Pops from a large list and appends the element to <see cref="Reply"/>, which is much faster than running LPOP or
-    /// RPOP. Returns false, and changes nothing, if that command has to run. The list never becomes empty.
+    /// RPOP. Returns false, and changes nothing, if that command has to run instead. This fast path never removes the
+    /// last element.
     /// </summary>
     public bool TryPop(int keyAt, bool atHead, byte keyEvent)
     {

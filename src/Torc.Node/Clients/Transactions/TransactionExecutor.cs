@@ -22,24 +22,33 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
 
     public Session Session => unit.Context.Session;
 
-    /// <summary>See <see cref="Transaction.IsInTurn"/>.</summary>
+    /// <summary>
+    /// Whether the transaction is running optimistically inside a shard's turn (processing pass). See
+    /// <see cref="Transaction.IsInTurn"/>.
+    /// </summary>
     public bool IsInTurn => unit.IsInTurn;
 
-    /// <summary>Bytes of the rows that commands have run on, each time anew: what they cost grows with that.</summary>
+    /// <summary>
+    /// The total size of the rows that commands have run on, counted once per command, as an estimate of their cost.
+    /// </summary>
     public long BytesWorkedOn { get; private set; }
 
-    /// <summary>A command is about the connection: the unit cannot run in a turn of a shard.</summary>
+    /// <summary>
+    /// Whether a command needs the client's connection, so that the transaction cannot run in a shard's turn.
+    /// </summary>
     public bool NeedsSession { get; private set; }
 
     /// <summary>See <see cref="Transaction.IsIncomplete"/>.</summary>
     public bool IsIncomplete => unit.IsIncomplete;
 
-    /// <summary>The run lacks rows and will be repeated, so its errors may be artifacts and are not recorded.</summary>
+    /// <summary>
+    /// Whether the run lacks rows and will be repeated, so that its errors may be spurious and are not recorded.
+    /// </summary>
     public bool IsTrial => IsIncomplete || NeedsSession || unit.Workspace is { IsDryRun: true };
 
     /// <summary>
-    /// Whether the user may not run a script's command, and this run must not log that. A transaction from another
-    /// node goes back there, because the entry belongs in that node's log, with the client's address.
+    /// Whether a script's command is denied by ACLs, but this run must not log the denial. A transaction from another
+    /// node is sent back there, because the entry belongs in that node's log, with the client's address.
     /// </summary>
     public bool MustHideDenial(CommandSpec spec, CommandBuffer arguments)
     {
@@ -48,9 +57,11 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
         return isDenied;
     }
 
-    /// <summary>Appends the reply.</summary>
-    /// <param name="request">Admitted by <see cref="CommandGate"/>; its keyspace and protocol are those of the connection now.</param>
-    /// <param name="reply">To append to.</param>
+    /// <summary>Runs a command and appends its reply.</summary>
+    /// <param name="request">
+    /// A command that <see cref="CommandGate"/> has admitted, with the connection's current database and protocol.
+    /// </param>
+    /// <param name="reply">The buffer to append the reply to.</param>
     public void Run(Request request, ByteWriter reply)
     {
         switch (request.Kind)
@@ -78,7 +89,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
         }
     }
 
-    /// <summary>Whether a command is about all keys (DBSIZE, SCAN, FLUSHALL): no unit can hold them.</summary>
+    /// <summary>Whether a command covers all keys (DBSIZE, SCAN, FLUSHALL), which no transaction can reserve.</summary>
     public static bool IsDatabaseWide(Request request) => request.Kind == CommandKind.Plan && request.Spec.Keys.IsNone;
 
     /// <summary>Publishes a message after the commit, and returns the number of receivers that it has now.</summary>
@@ -88,20 +99,25 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
         return Session.Node.Broker.Topics.Receivers.Of(request.Spec.Channels!.Value.Kind, request.Arguments[1]);
     }
 
-    /// <summary>Lets MONITOR show a command that is about to run. Like all that a unit tells, it is told when the run counts.</summary>
+    /// <summary>
+    /// Records a command for MONITOR. Like all events of a transaction, it is published only if this run commits.
+    /// </summary>
     public void Show(Request request, bool isOfScript = false)
     {
         if (Session.Node.Broker.Monitors.AreThere && !Session.IsGuest)
             MonitorLine.Write(unit.Events, Session, request, isOfScript);
     }
 
-    /// <summary>Takes the reply to a command that ran outside the transaction, and returns the reply to show.</summary>
+    /// <summary>
+    /// Adjusts the reply of a command that ran outside the transaction, such as DBSIZE, for the transaction's
+    /// uncommitted writes.
+    /// </summary>
     public ReadOnlySpan<byte> Reconcile(Request request, ReadOnlySpan<byte> reply) =>
         request.Spec.Reconcile is { } reconcile && !ReplyReader.IsError(reply)
             ? reconcile(unit, request, reply)
             : reply;
 
-    /// <summary>Removes what has expired from a held row, and reports that to its feeds.</summary>
+    /// <summary>Removes expired data from a row, and reports the expiry to the key's change feeds.</summary>
     public void Expire(TransactionRow row)
     {
         using var reply = new ByteWriter();

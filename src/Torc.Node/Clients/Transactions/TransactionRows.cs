@@ -7,21 +7,25 @@ using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>The rows of a <see cref="Transaction"/>, by key and in <see cref="HoldOrder"/>.</summary>
+/// <summary>
+/// The rows of a <see cref="Transaction"/>, indexed by key and sorted in the order in which the transaction holds
+/// (reserves) them (<see cref="HoldOrder"/>).
+/// </summary>
 internal sealed class TransactionRows(PlanContext context)
 {
     private readonly record struct Place(int Rank, ulong Gate);
 
-    /// <summary>With more rows they are found by a dictionary.</summary>
+    /// <summary>Above this number of rows, lookups use a dictionary instead of a linear search.</summary>
     private const int LookedThroughMax = 16;
 
+    // The first element of each entry is the row's position in the sort order.
     private readonly List<(Place Place, TransactionRow Row)> _all = [];
     private Dictionary<ulong, List<TransactionRow>>? _byGate;
     private bool _isSorted = true;
 
     public int Count => _all.Count;
 
-    /// <summary>The number of rows without the outboxes of change feeds.</summary>
+    /// <summary>Returns the number of user keys, excluding the internal rows that buffer change feed entries.</summary>
     public int CountKeys() => _all.Count(static entry => entry.Row.Place != FeedKeys.OutboxKeyspace);
 
     public TransactionRow this[int index] => _all[index].Row;
@@ -30,10 +34,16 @@ internal sealed class TransactionRows(PlanContext context)
 
     public IEnumerable<TransactionRow> Of(byte keyspace) => _all.Where(row => row.Row.Keyspace == keyspace).Select(static row => row.Row);
 
-    /// <summary>In the order of their commands: who waits for several of them is served from the first.</summary>
-    public IEnumerable<TransactionRow> ToBeWritten => _all.Where(static row => row.Row.IsToBeWritten).Select(static row => row.Row).OrderBy(static row => row.LastCommand);
+    /// <summary>
+    /// The rows to write, in command order, so that a client that is blocked on several of them is served from the key
+    /// that was written first.
+    /// </summary>
+    public IEnumerable<TransactionRow> ToBeWritten => _all
+        .Where(static row => row.Row.IsToBeWritten)
+        .Select(static row => row.Row)
+        .OrderBy(static row => row.LastCommand);
 
-    /// <summary>The unit is over, and nobody looks at its rows any more.</summary>
+    /// <summary>Returns the rows to their pool. The transaction must have ended.</summary>
     public void Return()
     {
         foreach ((_, TransactionRow row) in _all)
@@ -129,7 +139,10 @@ internal sealed class TransactionRows(PlanContext context)
             BuildIndex();
     }
 
-    /// <summary>After the commit: puts "expired" before the other events for each replaced expired key.</summary>
+    /// <summary>
+    /// After the commit, adds an "expired" notification for each expired key that was replaced, ahead of the other
+    /// notifications.
+    /// </summary>
     public void AddExpiredEvents(Transaction unit)
     {
         if ((context.Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) == 0)
@@ -150,10 +163,10 @@ internal sealed class TransactionRows(PlanContext context)
             unit.Events.Write(later);
     }
 
-    /// <summary>All are as they were read.</summary>
+    /// <summary>Restores all rows to the state in which they were read.</summary>
     public void Undo() => _all.ForEach(static row => row.Row.Undo());
 
-    /// <summary>None is held.</summary>
+    /// <summary>Marks all rows as no longer held.</summary>
     public void Drop() => _all.ForEach(static row => row.Row.Drop());
 
     /// <summary>See <see cref="TransactionRow.FreeValue"/>.</summary>

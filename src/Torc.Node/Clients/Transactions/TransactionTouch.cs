@@ -14,7 +14,7 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal static class TransactionTouch
 {
-    /// <summary>Must be called in a turn of the shard.</summary>
+    /// <summary>Resets the key's idle time. The caller must have the shard's lock.</summary>
     public static void Apply(Shard shard, TransactionRow row, Request touch)
     {
         if (!row.IsLocked)

@@ -7,12 +7,14 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Follows a connection's attempts from WATCH to EXEC, and decides when WATCH claims its keys
-/// (<see cref="WatchClaim"/>). It does so after repeated aborts, and for as long as it finds others ahead of it.
+/// Tracks a connection's attempts from WATCH to EXEC, and decides when WATCH claims its keys
+/// (<see cref="WatchClaim"/>). A claim is a short lease that makes competing clients queue. WATCH claims after repeated
+/// aborts, and keeps claiming for as long as it has to wait behind other clients.
 /// </summary>
 /// <remarks>
-/// A claim delays other clients, and is wasted on an attempt that takes longer than the lease. Slow attempts still have
-/// to count, because they may have waited for other clients. But after each wasted claim, more of them are needed.
+/// A claim delays other clients, and is wasted on an attempt that is not prompt, meaning that it takes longer than the
+/// lease. Aborts of slow attempts must still count, because other clients may have caused the delay. After each wasted
+/// claim, however, more of those aborts are required for the next claim.
 /// </remarks>
 internal sealed class WatchRetries
 {
@@ -55,7 +57,7 @@ internal sealed class WatchRetries
     public void OnExecStarted(Session session) => _isPrompt = session.Now.MonotonicMicros - _watchedMicros
         < session.View.WithRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
 
-    /// <summary>An EXEC with watched keys has ended. Lets the next client have them.</summary>
+    /// <summary>Called when an EXEC with watched keys has ended. Releases the claims for the next client.</summary>
     public void OnExecEnded(PlanContext context, bool isAborted)
     {
         if (_claims is not null && !_isPrompt)

@@ -23,11 +23,13 @@ internal sealed class WatchedKey
     private readonly ulong _gateKey, _epoch;
     private readonly long _sinceMs;
     private readonly bool _receivedAllWrites;
-    private Absence? _absence; // null if the key existed, or the cluster level is too low to tell
-    private Version _lastChange; // see RewriteMarks
+    private Absence? _absence; // null if the key existed, or the cluster level is too low to report its tombstone
+    private Version _lastChange; // ignores rewrites that did not change the value (see RewriteMarks)
     private bool _isRegistered = true;
 
-    /// <summary>Must precede the read of the key, and <see cref="Release"/> must follow.</summary>
+    /// <summary>
+    /// Starts watching for writes. Call this before reading the key, and call <see cref="Release"/> when done.
+    /// </summary>
     public WatchedKey(PlanContext context, byte[] key)
     {
         _node = context.Session.Node;
@@ -47,7 +49,7 @@ internal sealed class WatchedKey
 
     public byte[] Key { get; }
 
-    /// <summary>None if the key was missing.</summary>
+    /// <summary>The version that WATCH read, or None if the key was missing.</summary>
     public Version Version { get; private set; }
 
     /// <summary>Takes the reply to <see cref="InternalCommands.Head"/>.</summary>
@@ -73,12 +75,17 @@ internal sealed class WatchedKey
         _isRegistered = false;
     }
 
-    /// <summary>Whether the key was written after WATCH, also by an earlier transaction that shares the row.</summary>
+    /// <summary>
+    /// Whether the key was written after WATCH, including by an earlier transaction of the same commit group.
+    /// </summary>
     public bool HasChangedIn(TransactionRow row) =>
         row.IsChanged || (row.Version != Version && row.LastChange != _lastChange)
         || (Version.IsNone && MayHaveExisted(row.Place, row.Absence));
 
-    /// <summary>For a key that was missing and is missing now. A shard's thread may call this.</summary>
+    /// <summary>
+    /// Whether a key that was missing at WATCH and is still missing may have existed in between. A shard's thread may
+    /// call this.
+    /// </summary>
     private bool MayHaveExisted(byte place, Absence now)
     {
         if (_absence is not { } then)
@@ -91,7 +98,10 @@ internal sealed class WatchedKey
             || (MayHaveErased(now.Watermark, then) && !(_receivedAllWrites && ReceivesAllWrites()));
     }
 
-    /// <summary>A write may keep the timestamp of the record that it replaces. Any other has a recent one.</summary>
+    /// <summary>
+    /// Whether the watermark may have erased the tombstone of a write since WATCH. A write that replaces a record may
+    /// keep that record's old timestamp, but any other write has a recent one, which an old watermark cannot cover.
+    /// </summary>
     private bool MayHaveErased(Version watermark, Absence then)
     {
         long oldestMs = _sinceMs - TimestampLagMsMax - (2 * _node.View.Clock.SkewMsMax);

@@ -4,9 +4,10 @@ using Torc.Core.Maps;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Lifts the fence of a conflict policy change that was never completed, for example because the node that ran it died.
-/// This is safe at any time, because the policy is only set on top of a map that still has the fence.
-/// <see cref="ChangeCoordinator"/> proposes the resulting map.
+/// While a database's conflict policy is being changed, a fence in the cluster map delays its requests. This class
+/// lifts the fence of a change that was never completed, for example because the node that ran it died. That is safe at
+/// any time, because the policy is only set on top of a map that still has the fence. <see cref="ChangeCoordinator"/>
+/// proposes the resulting map.
 /// </summary>
 internal sealed class AbandonedFences
 {

@@ -5,9 +5,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>A node that has asked this member to admit it to the cluster.</summary>
-/// <param name="Node">As it would stand in the map; it has no id yet.</param>
-/// <param name="Link">The number of its link here.</param>
-/// <param name="HeardMicros">When it last asked, by the monotonic clock.</param>
+/// <param name="Node">The node as it would appear in the cluster map, but without an ID.</param>
+/// <param name="Link">The local number of the link to the node.</param>
+/// <param name="HeardMicros">The monotonic time of the node's last join request.</param>
 public sealed record JoinCandidate(NodeInfo Node, ushort Link, long HeardMicros);
 
 /// <summary>
@@ -19,12 +19,14 @@ public sealed class Admissions
 {
     private readonly Dictionary<ulong, string> _refusals = [];
 
-    /// <summary>In order of birth. Replaced, never changed: readable from anywhere.</summary>
+    /// <summary>The candidates, ordered by birth. The array is immutable, so any thread may read it.</summary>
     public ImmutableArray<JoinCandidate> Candidates { get; private set; } = [];
 
     public ImmutableArray<NodeInfo> Nodes => [.. Candidates.Select(static candidate => candidate.Node)];
 
-    /// <summary>Tells a candidate, each time that it asks, why it is not let in; null takes that back.</summary>
+    /// <summary>
+    /// Sets the reason with which a candidate's join requests are refused. A null reason withdraws the refusal.
+    /// </summary>
     public void Refuse(ulong birth, string? reason)
     {
         if (reason is null)
@@ -33,7 +35,7 @@ public sealed class Admissions
             _refusals[birth] = reason;
     }
 
-    /// <summary>A node asks; what it is answered.</summary>
+    /// <summary>Handles a join request, and returns the answer.</summary>
     internal JoinAnswer Hear(ushort link, in JoinRequest request, ClusterMap map, Instant now)
     {
         NodeInfo node = request.Node;
@@ -42,7 +44,8 @@ public sealed class Admissions
         if (map.Removed.Any(removed => removed.Birth == node.Birth))
             return new JoinAnswer(JoinStatus.Refused, NodeInfo.NoId, MembershipErrors.Removed);
         if (request.Epoch == 0)
-            return new JoinAnswer(JoinStatus.Waiting, NodeInfo.NoId, ""); // It has seen no map yet, by which it may find that it cannot join.
+            // The node is not a candidate until it has seen a map, from which it may learn that it cannot join.
+            return new JoinAnswer(JoinStatus.Waiting, NodeInfo.NoId, "");
         ImmutableArray<JoinCandidate> others = Candidates.RemoveAll(candidate => candidate.Node.Birth == node.Birth || candidate.Link == link);
         Candidates = others.Add(new JoinCandidate(node, link, now.MonotonicMicros)).Sort(static (a, b) => a.Node.Birth.CompareTo(b.Node.Birth));
         return _refusals.TryGetValue(node.Birth, out string? reason)
@@ -52,7 +55,7 @@ public sealed class Admissions
 
     internal void Gone(ushort link) => Candidates = Candidates.RemoveAll(candidate => candidate.Link == link);
 
-    /// <summary>Those that the map lists, or fences, are candidates no more.</summary>
+    /// <summary>Removes the candidates that a new map lists as members.</summary>
     internal void Use(ClusterMap map)
     {
         Candidates = Candidates.RemoveAll(candidate => map.Nodes.Any(node => node.Birth == candidate.Node.Birth));

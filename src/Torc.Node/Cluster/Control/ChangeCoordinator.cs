@@ -7,7 +7,8 @@ using Torc.Core.Scaling;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Chooses which cluster map this node proposes next, and submits one proposal at a time to <see cref="MapRegister"/>.
+/// Chooses which cluster map this node proposes next, and submits one proposal at a time to <see cref="MapRegister"/>,
+/// which runs consensus among the voters.
 /// </summary>
 /// <remarks>
 /// Operators' requests come first, in order. Next comes a correction of this node's address, if the map has a different
@@ -16,16 +17,21 @@ namespace Torc.Node.Cluster.Control;
 /// </remarks>
 public sealed class ChangeCoordinator
 {
-    /// <summary>Maps that may be decided in a row in place of the one that a request proposed, before the request is given up.</summary>
+    /// <summary>A request is refused after losing this many consecutive times to other proposals.</summary>
     private const int LostMax = 16;
 
-    /// <summary>Requests that wait, and reports that are kept.</summary>
+    /// <summary>The maximum number of waiting requests, and of retained reports.</summary>
     private const int RequestsMax = 16;
 
-    /// <summary>Moves that have been stuck for so long are put off. A shorter suspicion, as in the first moments of a node, costs nothing.</summary>
+    /// <summary>
+    /// Partition moves that have been stuck for this long are postponed. A brief suspicion, as right after a node
+    /// starts, has no effect.
+    /// </summary>
     private const int PostponeAfterMs = 5_000;
 
-    /// <summary>Requests wait for so long for a newer map that is being made durable, which takes a moment unless the disk is full.</summary>
+    /// <summary>
+    /// How long requests wait while a newer map is being saved, which is quick unless the disk is full.
+    /// </summary>
     private const int MapSaveMsMax = 5_000;
 
     private readonly ushort _self;
@@ -42,14 +48,18 @@ public sealed class ChangeCoordinator
     private long? _stuckSinceMicros;
     private long? _savingSinceMicros;
 
-    /// <param name="self">This node.</param>
-    /// <param name="register">Decides.</param>
-    /// <param name="reports">What the nodes told.</param>
-    /// <param name="copiesPerNodeMax">Partitions that one node takes at a time.</param>
-    /// <param name="correct">The next map when the present one is wrong about this node, or null (<see cref="Torc.Core.Membership.AddressCorrection"/>).</param>
-    /// <param name="automate">The next map that self-healing or the autoscaler wants, or null.</param>
+    /// <param name="self">This node's ID.</param>
+    /// <param name="register">The consensus instance that decides proposals.</param>
+    /// <param name="reports">The status that the nodes have reported.</param>
+    /// <param name="copiesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
+    /// <param name="correct">
+    /// Returns a corrected map if the current one is wrong about this node, or null
+    /// (<see cref="Torc.Core.Membership.AddressCorrection"/>).
+    /// </param>
+    /// <param name="automate">Returns the next map that self-healing or the autoscaler proposes, or null.</param>
     internal ChangeCoordinator(
-        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax, Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> automate)
+        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax,
+        Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> automate)
     {
         _self = self;
         _register = register;
@@ -59,23 +69,30 @@ public sealed class ChangeCoordinator
         _automate = automate;
     }
 
-    /// <summary>What became of the last requests, in the order in which they were made. Replaced, never changed: readable from anywhere.</summary>
+    /// <summary>
+    /// The status of the most recent requests, with the latest update last. The array is immutable, so any thread may
+    /// read it.
+    /// </summary>
     public ImmutableArray<ClusterRequestReport> Reports { get; private set; } = [];
 
-    /// <summary>Takes a request; its outcome is told by <see cref="Reports"/>.</summary>
-    /// <param name="request">What is asked for.</param>
-    /// <param name="map">The map in use; null when there is none.</param>
-    /// <param name="isTakingOver">A newer map is being made durable.</param>
-    /// <param name="obstacle">Why this node can ask for nothing any more; empty when it can.</param>
-    /// <param name="outbox">For events.</param>
-    /// <returns>A map to be used at once, on the operator's word; null mostly.</returns>
+    /// <summary>Accepts an operator's request. Its outcome appears in <see cref="Reports"/>.</summary>
+    /// <param name="request">The requested change.</param>
+    /// <param name="map">The map in use, or null if the cluster is not formed.</param>
+    /// <param name="isTakingOver">Whether a newer map is being saved.</param>
+    /// <param name="obstacle">The reason why this node can no longer propose changes, or empty if it can.</param>
+    /// <param name="outbox">Receives log events.</param>
+    /// <returns>
+    /// A map that the operator forces without a vote and that must be adopted immediately, or usually null.
+    /// </returns>
     public ClusterMap? Ask(ClusterRequest request, ClusterMap? map, bool isTakingOver, string obstacle, Outbox outbox)
     {
         Report(request, ClusterRequestState.Deciding, "being decided");
         if (map is null || obstacle.Length > 0)
             Report(request, ClusterRequestState.Refused, obstacle.Length > 0 ? obstacle : MembershipErrors.NoCluster);
         else if (request.Operation is OperatorRequest.RecoverVoters or OperatorRequest.FailOver && isTakingOver)
-            Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap); // It is judged by the map in use, and takes its place at once.
+            // A forced change is validated against the map in use and replaces it immediately, so that map must be
+            // current.
+            Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap);
         else if (request.Operation is OperatorRequest.RecoverVoters recovery)
             return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
         else if (request.Operation is OperatorRequest.FailOver failover
@@ -89,10 +106,10 @@ public sealed class ChangeCoordinator
         return null;
     }
 
-    /// <summary>Time has passed, or a map came into use.</summary>
+    /// <summary>Checks the current proposal and makes the next one. Call this periodically.</summary>
     /// <param name="map">The map in use.</param>
-    /// <param name="isTakingOver">A newer map is being made durable: all waits for it.</param>
-    /// <param name="now">Now.</param>
+    /// <param name="isTakingOver">Whether a newer map is being saved, in which case nothing is proposed.</param>
+    /// <param name="now">The current time.</param>
     public void Step(ClusterMap map, bool isTakingOver, Instant now)
     {
         _savingSinceMicros = isTakingOver ? _savingSinceMicros ?? now.MonotonicMicros : null;
@@ -124,8 +141,10 @@ public sealed class ChangeCoordinator
             ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionScale, mayPutOff)
             : null;
 
-    /// <summary>This node is no member any more. Nothing is decided through it from now on, and who asked it for something is not left waiting.</summary>
-    /// <param name="why">In words for the operator.</param>
+    /// <summary>
+    /// Ends all pending requests because this node is no longer a member, so that no operator is left waiting.
+    /// </summary>
+    /// <param name="why">The explanation for the operator.</param>
     public void End(string why)
     {
         if (_savedRequest is not null)
@@ -145,7 +164,7 @@ public sealed class ChangeCoordinator
 
     private void End(ClusterRequest request, bool isDecided, string why)
     {
-        // What removed this node may have come as the last of several maps, of which it saw no other.
+        // A request to remove this node has evidently succeeded, even if the node saw only the last map of that change.
         isDecided |= request.Operation is OperatorRequest.Change { Request: ChangeRequest.Leave leave } && leave.Nodes.Contains(_self)
             || request.Operation is OperatorRequest.Change { Request: ChangeRequest.Replace replace } && replace.Old == _self;
         if (isDecided)
@@ -163,7 +182,10 @@ public sealed class ChangeCoordinator
         return true;
     }
 
-    /// <summary>The commands check this too, but a feed may have been created since.</summary>
+    /// <summary>
+    /// Refuses a request that conflicts with a change feed. The commands check this too, but a feed may have been
+    /// created since.
+    /// </summary>
     private bool RefuseBecauseOfFeed(ClusterRequest request, ClusterMap map)
     {
         string? obstacle = request.Operation switch
@@ -284,8 +306,9 @@ public sealed class ChangeCoordinator
         && (set.FenceEpoch != 0 || map.Level < ClusterLevel.KeyspaceFences);
 
     /// <summary>
-    /// The map with which the cluster goes on after it lost the majority of its voters; null when that is refused. The operator vouches that the
-    /// voters named are gone for ever; what can be seen from here must not speak against it.
+    /// Returns the map with which the cluster continues after losing a majority of its voters, or null if the request
+    /// is refused. The operator asserts that the named voters are permanently lost, and this node's own observations
+    /// must not contradict that.
     /// </summary>
     private ClusterMap? RecoverVoters(ClusterRequest request, ClusterMap map, IReadOnlyList<ushort> lost, Outbox outbox)
     {
@@ -295,7 +318,9 @@ public sealed class ChangeCoordinator
             if (!map.Voters.Contains(voter))
                 objection ??= $"Node {voter} is not a voter; the voters are nodes {string.Join(", ", map.Voters)}.";
             else if ((voter == _self || _reports.IsAlive(voter)) && _reports.BirthOf(voter) == map.NodeOf(voter)!.Birth)
-                objection ??= $"Node {voter} is up."; // One that is up without its disk has no vote, and is to be let in again first.
+                // A voter that is up with a new data directory (another birth) may be declared lost, because it cannot
+                // vote until it is readmitted.
+                objection ??= $"Node {voter} is up.";
         }
         if (map.Voters.Count(voter => !lost.Contains(voter)) > map.Voters.Count / 2)
             objection ??=
@@ -327,7 +352,7 @@ public sealed class ChangeCoordinator
                 Report(request, ClusterRequestState.Decided, "decided");
                 break;
             case ProposalState.Lost when ++_lost < LostMax:
-                // Planned once more from the map that was decided instead, which need not be in use yet.
+                // Plan the request again on the winning map, which may not be in use yet.
                 _waiting.Enqueue(request);
                 _proposed = null;
                 return;

@@ -13,21 +13,26 @@ namespace Torc.Node.Cluster.Control;
 /// </remarks>
 public static class ChangeDriver
 {
-    /// <summary>What the driver goes by.</summary>
+    /// <summary>The node status on which the driver bases its decisions.</summary>
     public interface IReports : IPlacementReports
     {
         bool IsAlive(ushort node);
 
-        /// <summary>The node told last that it keeps writes for nodes that were down.</summary>
+        /// <summary>Whether the node last reported that it stores hints for nodes that were down.</summary>
         bool KeepsHints(ushort node);
 
-        /// <summary>The node last reported that it is out of memory or disk space.</summary>
+        /// <summary>Whether the node last reported that it is out of memory or disk space.</summary>
         bool HasFullDisk(ushort node);
 
-        /// <summary>The birth that the node greeted with, or the map's when it did not.</summary>
+        /// <summary>
+        /// Returns the birth (data directory ID) from the node's greeting, or from the map if there was no greeting.
+        /// </summary>
         ulong BirthOf(ushort node);
 
-        /// <summary>The highest level that the node agrees to, as it told over the link that is open; 0 while it has not.</summary>
+        /// <summary>
+        /// Returns the highest cluster level (feature version) that the node has reported on its current link, or 0 if
+        /// it has not reported one.
+        /// </summary>
         byte LevelOf(ushort node);
     }
 
@@ -46,8 +51,8 @@ public static class ChangeDriver
 
     /// <summary>The map to propose, or null while there is nothing to do or something to wait for.</summary>
     /// <param name="map">The map in use.</param>
-    /// <param name="reports">What the nodes told.</param>
-    /// <param name="copiesPerNodeMax">Partitions that one node takes at a time.</param>
+    /// <param name="reports">The status that the nodes have reported.</param>
+    /// <param name="copiesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
     /// <param name="mayPutOff">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
     public static ClusterMap? Next(ClusterMap map, IReports reports, int copiesPerNodeMax, bool mayPutOff)
     {
@@ -94,19 +99,22 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// Voters who leave hand their vote over first, if the others are no majority. Else they alone might know of the map that removes them, and a removed node tells nobody any more: those who stay
-    /// would wait for its vote for ever.
+    /// Returns the final map of a change, or first a map that replaces the leaving voters if the remaining voters are
+    /// not a majority. Otherwise only the leaving voters might know of the map that removes them. Removed nodes stop
+    /// communicating, so the remaining nodes would wait for their votes forever.
     /// </summary>
     private static ClusterMap Finishing(ClusterMap map)
     {
         ClusterMap last = ChangeSteps.Finish(map);
-        bool handsOver = map.Voters.Count(voter => last.NodeOf(voter) is not null) <= map.Voters.Count / 2 && last.Voters.All(voter => map.NodeOf(voter)!.State == NodeState.Normal);
+        bool handsOver = map.Voters.Count(voter => last.NodeOf(voter) is not null) <= map.Voters.Count / 2
+            && last.Voters.All(voter => map.NodeOf(voter)!.State == NodeState.Normal);
         return handsOver ? ChangeSteps.Vote(map, [.. last.Voters]) : last;
     }
 
     /// <summary>
-    /// The new set of a move that has begun has lost its majority or has a full newcomer, as far as this node sees.
-    /// A node that has just started, or is cut off from most voters, sees nobody and must not judge by that.
+    /// Whether a move in progress cannot proceed, because its new replica set has lost its majority or a receiving node
+    /// is full. A node that has just started, or is cut off from most voters, sees its peers as down, and so always
+    /// returns false.
     /// </summary>
     public static bool IsStuck(ClusterMap map, IReports reports)
     {
@@ -121,15 +129,16 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// A majority of the new set lives, and its newcomers have space. A move that waits for space must not stay
-    /// pending, because the tombstones of a pending partition are not collected, and they may be what fills the nodes.
+    /// Whether a majority of the new replica set is alive, and the receiving nodes (newcomers) have space. A move that
+    /// waits for space must not stay pending, because the tombstones of a pending partition are not collected, and they
+    /// may be what fills the nodes.
     /// </summary>
     private static bool CanProceed(ClusterMap map, int partition, IReports reports) =>
         StepRules.CanServe(map, partition, reports.IsAlive) && !Newcomers(map, partition).Exists(reports.HasFullDisk);
 
     /// <summary>
-    /// Hints may have counted towards a write's level: nodes that leave alive deliver theirs first. Those of a dead one are lost with it, as any
-    /// copy on it is.
+    /// Whether all live leaving nodes have delivered their hints, which may have counted toward a write's consistency
+    /// level. A dead node's hints are lost with it, like its replicas.
     /// </summary>
     private static bool LeaversAreDone(ClusterMap map, IReports reports)
     {
@@ -143,8 +152,9 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// Planned moves whose nodes have room for one more copy, in the given order. Requests have to meet the new set too from when a move begins: so one waits until
-    /// its newcomers answer, and a majority of the set lives.
+    /// Returns, in the given order, the planned moves whose receiving nodes are below their limit of concurrent moves.
+    /// Once a move begins, requests also need a quorum of the new replica set, so a move waits until its receiving
+    /// nodes respond and a majority of that set is alive.
     /// </summary>
     private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> busy, int copiesPerNodeMax)
     {
@@ -181,15 +191,16 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// A member that came back with another data directory is a voter no more; the map takes its new birth, by the vote of the others, and
-    /// it may vote again. Its copies are incomplete by its own word.
+    /// Returns a map that records the new birth of a member that has returned with a different data directory, or null.
+    /// Such a member cannot vote until the other voters have committed this map. It reports on its own that its
+    /// replicas are catching up.
     /// </summary>
     private static ClusterMap? Readmitted(ClusterMap map, IReports reports)
     {
         foreach (NodeInfo node in map.Nodes)
         {
             ulong birth = reports.BirthOf(node.Id);
-            // Until it has saved this map, it could still catch up from a data center that was declared lost.
+            // Until the node has saved this map, it could still catch up from a data center that was declared lost.
             bool knowsFailovers = map.Failovers.Id == 0 || reports.MapEpochOf(node.Id) == map.Epoch;
             if (birth != node.Birth && reports.IsAlive(node.Id) && knowsFailovers)
                 return ChangeSteps.Readmit(map, node.Id, birth);
@@ -198,8 +209,8 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// There are too few voters for the nodes that there are, as after a change that was cancelled or a recovery of the voters: more vote once all who would do so live.
-    /// One that is down would only have to be waited for.
+    /// Returns a map with more voters if there are too few for the cluster's size, as after a canceled change or a
+    /// voter recovery. All chosen voters must be alive, because a dead voter would only delay decisions.
     /// </summary>
     private static ClusterMap? Revoted(ClusterMap map, IReports reports)
     {
@@ -210,7 +221,10 @@ public static class ChangeDriver
         return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive) ? ChangeSteps.Vote(map, voters) : null;
     }
 
-    /// <summary>The level of the cluster rises when every member has told that it agrees; one that is down holds it where it is, unless it is to go.</summary>
+    /// <summary>
+    /// Returns a map with a higher cluster level once every member has reported support for it. A member that is down
+    /// blocks the raise, unless it is being removed.
+    /// </summary>
     private static ClusterMap? Raised(ClusterMap map, IReports reports)
     {
         byte common = byte.MaxValue;

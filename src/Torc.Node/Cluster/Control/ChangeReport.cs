@@ -9,7 +9,7 @@ namespace Torc.Node.Cluster.Control;
 /// An operator's request to change the cluster, made through this node. <see cref="ChangeCoordinator"/> processes it,
 /// and publishes the outcome as a <see cref="ClusterRequestReport"/>.
 /// </summary>
-/// <param name="Number">Given by the host, unique in this process.</param>
+/// <param name="Number">The request's ID, which is unique within this process.</param>
 /// <param name="Operation">The requested change.</param>
 public sealed record ClusterRequest(long Number, OperatorRequest Operation);
 
@@ -36,19 +36,22 @@ public abstract record OperatorRequest
     /// <param name="PlanFor">Calls <see cref="DataCentreOutage.PlanFailover"/>.</param>
     public sealed record FailOver(Func<ClusterMap, PlacementPlan> PlanFor) : OperatorRequest;
 
-    /// <summary>End the change under way early.</summary>
+    /// <summary>Cancels the topology change in progress.</summary>
     public sealed record Cancel : OperatorRequest;
 
-    /// <summary>Two keyspaces change places, also while a change is under way.</summary>
+    /// <summary>Swaps two databases (SWAPDB). This is allowed during a topology change.</summary>
     public sealed record SwapKeyspaces(byte One, byte Other) : OperatorRequest
     {
         public string? FindFeedObstacle(ClusterMap map) =>
             map.Feeds.FindObstacle(One, "be swapped") ?? map.Feeds.FindObstacle(Other, "be swapped");
     }
 
-    /// <summary>Another policy for a keyspace that was found empty.</summary>
-    /// <param name="Place">Where the database was stored when it was checked.</param>
-    /// <param name="FenceEpoch">The fence under which it was checked; 0 at cluster levels without fences.</param>
+    /// <summary>Sets the conflict policy of a database that was found to be empty.</summary>
+    /// <param name="Place">The storage keyspace that the database used when it was checked.</param>
+    /// <param name="FenceEpoch">
+    /// The epoch of the <see cref="FenceKeyspace"/> under which the database was checked, or 0 at cluster levels
+    /// without fences.
+    /// </param>
     public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte Place, ulong FenceEpoch) : OperatorRequest;
 
     /// <summary>Delays requests for a database, so that it stays empty until its policy is set.</summary>
@@ -57,38 +60,44 @@ public abstract record OperatorRequest
     /// <summary>Gives up the policy change that set this fence.</summary>
     public sealed record LiftFence(byte Keyspace, ulong FenceEpoch) : OperatorRequest;
 
-    /// <summary>Other users, also while a change is under way.</summary>
-    /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
+    /// <summary>Replaces the ACL users. This is allowed during a topology change.</summary>
+    /// <param name="After">
+    /// Returns the encoded users that replace those of the given map, or null to refuse the request.
+    /// </param>
     public sealed record ChangeUsers(Func<ClusterMap, byte[]?> After) : OperatorRequest;
 
-    /// <summary>Other indexes, also while a change is under way.</summary>
-    /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
+    /// <summary>Replaces the search index definitions. This is allowed during a topology change.</summary>
+    /// <param name="After">
+    /// Returns the encoded indexes that replace those of the given map, or null to refuse the request.
+    /// </param>
     public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> After) : OperatorRequest;
 
     /// <summary>Adds, advances or removes a change feed.</summary>
     /// <param name="After">Returns the map that is to follow the given one, or null to refuse the request.</param>
     public sealed record ChangeFeeds(Func<ClusterMap, ClusterMap?> After) : OperatorRequest;
 
-    /// <summary>Another policy for the controller, also while a change is under way.</summary>
-    /// <param name="After">The one that is to follow a map's.</param>
-    /// <param name="Note">What the controller keeps of it.</param>
+    /// <summary>Changes the autoscaling policy. This is allowed during a topology change.</summary>
+    /// <param name="After">Computes the new policy from the current one.</param>
+    /// <param name="Note">The entry to add to the autoscaler's history.</param>
     public sealed record ChangeScaling(Func<ScalingPolicy, ScalingPolicy> After, ScalingNote Note) : OperatorRequest;
 
-    /// <summary>Go on without these voters, which are gone for ever, although they are the majority.</summary>
+    /// <summary>
+    /// Continues without permanently lost voters, even though the remaining voters are not a majority.
+    /// </summary>
     public sealed record RecoverVoters(IReadOnlyList<ushort> Lost) : OperatorRequest;
 }
 
 public enum ClusterRequestState
 {
-    /// <summary>Being decided by the voters, or waiting for that.</summary>
+    /// <summary>The request is queued, or the voters are deciding it.</summary>
     Deciding,
 
-    /// <summary>Decided: it goes on by itself from here, whatever becomes of this node.</summary>
+    /// <summary>The request is committed, and the cluster completes it even if this node fails.</summary>
     Decided,
 
     Refused,
 }
 
-/// <summary>What became of a request.</summary>
-/// <param name="Text">In words for the operator.</param>
+/// <summary>The status of a request.</summary>
+/// <param name="Text">The explanation for the operator.</param>
 public sealed record ClusterRequestReport(long Number, ClusterRequestState State, string Text);

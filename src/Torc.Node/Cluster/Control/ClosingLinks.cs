@@ -17,7 +17,10 @@ internal sealed class ClosingLinks(Func<bool> hasSubscriptions)
 
     public void OnLinkUp(ushort peer) => _opened[peer] = _opened.GetValueOrDefault(peer) + 1;
 
-    /// <summary>Call this before any step toward closing. Returns false if subscribers need the link.</summary>
+    /// <summary>
+    /// Marks the link to a peer as closing. Call this before any step toward closing it. Returns false if subscribers
+    /// need the link.
+    /// </summary>
     public bool TryMark(ushort peer)
     {
         // Marking comes first, so a concurrent subscription is either seen here or sees the mark.
@@ -32,6 +35,8 @@ internal sealed class ClosingLinks(Func<bool> hasSubscriptions)
 
     public void Unmark(ushort peer) => _marked[peer] = _opened[peer] - 1;
 
-    /// <summary>The first link to a peer has the number 1. Thread-safe.</summary>
+    /// <summary>
+    /// Whether the given link to a peer is marked as closing. Links are numbered from 1. Thread-safe.
+    /// </summary>
     public bool Contains(ushort peer, int linkNumber) => linkNumber <= _marked.GetValueOrDefault(peer);
 }

@@ -5,41 +5,63 @@ using Torc.Core.Membership;
 
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>This node's current opinion of one member.</summary>
-/// <param name="IsUp">It takes requests: heartbeats arrive on its link, or a link can be opened on demand.</param>
-/// <param name="Incomplete">One flag per partition: the node said that its copy may lack acknowledged writes.</param>
+/// <summary>The state of one member, as this node currently sees it.</summary>
+/// <param name="IsUp">
+/// Whether the member can take requests: heartbeats arrive on its link, or a link can be opened on demand.
+/// </param>
+/// <param name="Incomplete">
+/// One flag per partition, set if the member reported that its replica may lack acknowledged writes.
+/// </param>
 /// <param name="LatencyMicros">Recent round trip; 0 for this node.</param>
 /// <param name="ClockOffsetMs">The peer's wall clock minus ours, as last measured.</param>
 public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Incomplete, long LatencyMicros, long ClockOffsetMs)
 {
-    /// <summary>It lives as far as this node can find out, by way of others too; one that lives may still be out of reach from here.</summary>
+    /// <summary>
+    /// Whether the member is alive according to this node or any other. A live member may still be unreachable from
+    /// here.
+    /// </summary>
     public bool IsAlive { get; init; }
 
-    /// <summary>Only the voters report this peer, so its latency is unknown and a request waits for a link.</summary>
+    /// <summary>
+    /// Whether this peer's status is only relayed by the voters, so that its latency is unknown and a request must wait
+    /// for a link.
+    /// </summary>
     public bool IsRelayed { get; init; }
 
-    /// <summary>The peer is relayed, and is in this node's data center.</summary>
+    /// <summary>Whether the peer's status is relayed, and the peer is in this node's data center.</summary>
     public bool IsPresumedNear { get; init; }
 
-    /// <summary>It said that its disk is slow beside those of others: it is asked for what others cannot do.</summary>
+    /// <summary>
+    /// Whether the member reported that its disk is slower than the others'. Requests then prefer other replicas.
+    /// </summary>
     public bool HasSlowDisk { get; init; }
 
-    /// <summary>It said that it has no space left, on its disk or in its memory: it cannot store what it would coordinate.</summary>
+    /// <summary>
+    /// Whether the member reported that it is out of disk space or memory, and so cannot store the writes that it would
+    /// coordinate.
+    /// </summary>
     public bool HasFullDisk { get; init; }
 
-    /// <summary>It said that it is about to end: it is asked for what nobody else can do.</summary>
+    /// <summary>
+    /// Whether the member reported that it is shutting down. It is then used only if no other replica can serve a
+    /// request.
+    /// </summary>
     public bool IsStopping { get; init; }
 
-    /// <summary>It keeps writes for nodes that were down.</summary>
+    /// <summary>Whether the member stores hints for nodes that were down.</summary>
     public bool HasHints { get; init; }
 
-    /// <summary>Changes when the peer has considered this node down, and so has sent it no writes.</summary>
+    /// <summary>
+    /// A counter that changes when the peer has considered this node down, and so has sent it no writes.
+    /// </summary>
     public int ReportedOutages { get; init; }
 
     /// <summary>The usual round trip to a peer in another data center, and 0 for any other peer.</summary>
     public int SiteRoundTripMs { get; init; }
 
-    /// <summary>Classes of nearness, the lowest to be asked first: coarse, because small differences say nothing.</summary>
+    /// <summary>
+    /// The rank for choosing replicas, lowest first. It is coarse, because small latency differences are noise.
+    /// </summary>
     /// <remarks>Opening a link costs more than asking a near peer, but less than always asking a distant one.</remarks>
     public int Distance => this switch
     {
@@ -49,7 +71,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
         _ => 2 * BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1),
     };
 
-    /// <summary>0 for one that is asked as any other, otherwise the higher the later it is asked.</summary>
+    /// <summary>0 for a healthy member. The higher the value, the later the member is chosen for requests.</summary>
     public int Reluctance => Responsiveness switch
     {
         Responsiveness.Stalled => ReluctanceMax,
@@ -67,13 +89,18 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>Sites this far away are ranked by their round trips, because a factor of two matters there.</summary>
     private const int DistantMs = 10;
 
-    /// <summary>Round trips below twice this are all near.</summary>
+    /// <summary>All round trips below twice this value get the same rank.</summary>
     private const long NearMicros = 2_000;
 
-    /// <summary>The map by which it answers requests, as it or a voter has reported; 0 while unknown.</summary>
+    /// <summary>
+    /// The epoch of the cluster map that the member uses, as it or a voter has reported, or 0 if unknown.
+    /// </summary>
     public ulong MapEpoch { get; init; }
 
-    /// <summary>By partition: the replica is incomplete, but counts toward the local consistency levels.</summary>
+    /// <summary>
+    /// One flag per partition, set if the replica is catching up but already counts toward the local consistency
+    /// levels.
+    /// </summary>
     public ImmutableArray<bool> LocallyInSync { get; init; } = [];
 
     public bool IsLocallyInSync(int partition) => partition < LocallyInSync.Length && LocallyInSync[partition];
@@ -98,23 +125,32 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>The members in order of id, this node included: as in <see cref="ClusterMap.Nodes"/>. Empty until the cluster is formed.</summary>
     public ImmutableArray<PeerState> Peers { get; } = peers;
 
-    /// <summary>Some other member said that it has no space left.</summary>
+    /// <summary>Whether any other member has reported that it is out of space.</summary>
     public bool HasFullPeer { get; } = peers.Any(peer => peer.HasFullDisk && peer.Node.Id != self);
 
-    /// <summary>Some peer is stalled, and does not count as down yet.</summary>
+    /// <summary>Whether any peer has stopped answering but does not count as down yet.</summary>
     public bool HasStalledPeer { get; } =
         peers.Any(static peer => peer is { IsUp: true, Responsiveness: Responsiveness.Stalled });
 
-    /// <summary>What the clocks of most members say. Deadlines are judged, and made, by it when this node's own clock is wrong.</summary>
+    /// <summary>
+    /// The time according to most members' clocks. If this node's own clock is wrong, expiry times are set and checked
+    /// with this one.
+    /// </summary>
     public AgreedClock Clock { get; init; }
 
-    /// <summary>False when this node's clock is further from its peers' than the allowed skew: it must not stamp client writes.</summary>
+    /// <summary>
+    /// False if this node's clock differs from its peers' by more than the allowed skew. The node must then not assign
+    /// timestamps to client writes.
+    /// </summary>
     public bool ClockIsTrusted { get; } = clockIsTrusted;
 
-    /// <summary>Nodes that are no members and asked this one to be taken in, as they describe themselves; their ids mean nothing yet.</summary>
+    /// <summary>The nodes that have asked this node to join the cluster. Their IDs are not assigned yet.</summary>
     public ImmutableArray<NodeInfo> Candidates { get; init; } = [];
 
-    /// <summary>This node's log ends before the place that an earlier run told a peer. So no copy in the log counts (<see cref="LogPositions"/>).</summary>
+    /// <summary>
+    /// Whether this node's log ends before a position that it reported to a peer before a restart. If so, none of its
+    /// replicas is in sync (<see cref="LogPositions"/>).
+    /// </summary>
     public bool LogRolledBack { get; init; }
 
     /// <summary>Whether a peer can be up without a link (<see cref="PartialMesh"/>).</summary>
@@ -122,7 +158,9 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     internal bool AreAllAlive { get; } = peers.All(static peer => peer.IsAlive);
 
-    /// <summary>The cluster has several data centers, and uses the protocols that cross between them once.</summary>
+    /// <summary>
+    /// Whether the cluster has several data centers, and uses the protocols that need only one round trip between them.
+    /// </summary>
     internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.SiteRounds, DataCentreCount: > 1 };
 
     /// <summary>The round trip to the farthest data center that is up, or 0 if there is no other.</summary>
@@ -130,12 +168,14 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         SiteRoundTripMsMax,
         peers.Aggregate(0, static (longest, peer) => Math.Max(longest, peer.IsUp ? peer.SiteRoundTripMs : 0)));
 
-    /// <summary>Extends a time that suits one data center by some round trips to the farthest other one.</summary>
+    /// <summary>
+    /// Extends a timeout that suits a single data center by some round trips to the farthest other one.
+    /// </summary>
     internal int WithRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
 
     /// <summary>
-    /// Whether two members share a site other than this node's. What they do in sequence can arrive here in any order,
-    /// because the delays of their links differ by more than the time that a message takes between them.
+    /// Whether two members are in the same remote data center. Messages that they send one after the other can arrive
+    /// here in either order, because the delays of their links differ by more than the latency between the two.
     /// </summary>
     internal bool ShareRemoteSite(ushort one, ushort other) =>
         IsMultiSite && PeerOf(one)?.Node.DataCentre is { } site
@@ -150,10 +190,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>Whether this node is the only member, and so coordinates every request and waits for no peer.</summary>
     internal bool IsStandalone { get; } = map is { Nodes: [{ } only] } && only.Id == self;
 
-    /// <summary>What this node is to its cluster. A removed one keeps the last map in which it was a member.</summary>
+    /// <summary>This node's membership state. A removed node keeps the last map in which it was a member.</summary>
     public MembershipState Membership { get; } = standing;
 
-    /// <summary>What clients are told instead of an answer; null when the node takes commands.</summary>
+    /// <summary>The error that clients get while this node is not a member, or null if it accepts commands.</summary>
     public string? Refusal { get; } = standing switch
     {
         MembershipState.Member => null,
@@ -162,18 +202,22 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         _ => $"UNAVAILABLE {MembershipErrors.OfFormer(standing)}",
     };
 
-    /// <summary>The node was a member, and nothing that it says counts any more.</summary>
+    /// <summary>Whether the node is a former member, whose messages must be ignored.</summary>
     public bool IsFenced(ushort node) => Map is { } map && map.IsFenced(node);
 
-    /// <summary>The end of an UNAVAILABLE error while a data center's absence prevents majorities, or null.</summary>
+    /// <summary>
+    /// The advice to append to an UNAVAILABLE error while a data center outage prevents quorums, or null.
+    /// </summary>
     internal string? OutageAdvice => (field ??= DataCentreOutage.Advice(this)).Length > 0 ? field : null;
 
-    /// <summary>What is known of a member; null for an id that no member has.</summary>
+    /// <summary>Returns a member's state, or null if no member has the ID.</summary>
     public PeerState? PeerOf(ushort node) => Map?.PlaceOf(node) is >= 0 and int place ? Peers[place] : null;
 
     public bool IsUp(ushort node) => node == Self || PeerOf(node) is { IsUp: true };
 
-    /// <summary>Whether a node lives as far as this one can find out; <see cref="IsUp"/> says whether it can be asked.</summary>
+    /// <summary>
+    /// Whether a node is believed to be alive. <see cref="IsUp"/> returns whether this node can also send it requests.
+    /// </summary>
     public bool IsAlive(ushort node) => node == Self || PeerOf(node) is { IsAlive: true };
 
     /// <summary>Whether a peer has stopped answering. It may still count as up.</summary>
@@ -181,27 +225,42 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     public bool HasSlowDisk(ushort node) => PeerOf(node) is { HasSlowDisk: true };
 
-    /// <summary>Above 0 a node, this one included, should be passed over while others with less can do the same.</summary>
+    /// <summary>
+    /// Returns the routing penalty of a node, which may be this one. A node with a penalty should be avoided if one
+    /// with a lower penalty can serve the request.
+    /// </summary>
     public int ReluctanceOf(ushort node) => PeerOf(node)?.Reluctance ?? 0;
 
-    /// <summary>Whether a peer's copy of a partition counts towards a level; for this node ask the shard.</summary>
+    /// <summary>
+    /// Whether a peer's replica of a partition is in sync, and so counts toward consistency levels. For this node's own
+    /// replica, ask the shard.
+    /// </summary>
     public bool IsPeerComplete(ushort node, int partition) => PeerOf(node) is { } peer && peer.IsComplete(partition);
 
-    /// <summary>Like <see cref="IsPeerComplete"/>, but a local level also takes a locally in-sync replica.</summary>
+    /// <summary>
+    /// Like <see cref="IsPeerComplete"/>, but for a local consistency level it is enough to be in sync within the data
+    /// center.
+    /// </summary>
     public bool CanPeerServe(ushort node, int partition, bool isLocal) =>
         PeerOf(node) is { } peer && (peer.IsComplete(partition) || (isLocal && peer.IsLocallyInSync(partition)));
 
-    /// <summary>Whether both views give every key the same coordinator for read-modify-writes and locks.</summary>
+    /// <summary>
+    /// Whether both views give every key the same coordinator for read-modify-writes and transactions.
+    /// </summary>
     internal bool HasSameCoordinators(ClusterView other) =>
         Map == other.Map && ClockIsTrusted == other.ClockIsTrusted && Peers.Length == other.Peers.Length
         && Peers.Zip(other.Peers).All(static pair => pair.First.IsUp == pair.Second.IsUp
             && pair.First.LocallyInSync == pair.Second.LocallyInSync
             && pair.First.Reluctance == pair.Second.Reluctance && pair.First.Incomplete == pair.Second.Incomplete);
 
-    /// <summary>Nothing that decisions hang on differs.</summary>
+    /// <summary>
+    /// Whether the views are equal in everything that affects decisions, so that no new view has to be published.
+    /// </summary>
     internal bool IsSameForDecisions(ClusterView other)
     {
-        if (Map != other.Map || Membership != other.Membership || Self != other.Self || ClockIsTrusted != other.ClockIsTrusted || !Clock.IsNear(other.Clock) || LogRolledBack != other.LogRolledBack || Peers.Length != other.Peers.Length
+        if (Map != other.Map || Membership != other.Membership || Self != other.Self
+            || ClockIsTrusted != other.ClockIsTrusted || !Clock.IsNear(other.Clock)
+            || LogRolledBack != other.LogRolledBack || Peers.Length != other.Peers.Length
             || UsesLinksOnDemand != other.UsesLinksOnDemand || !Candidates.SequenceEqual(other.Candidates))
             return false;
         for (int i = 0; i < Peers.Length; i++)
@@ -219,10 +278,16 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         && a.LocallyInSync == b.LocallyInSync
         && a.Incomplete == b.Incomplete && a.IsRelayed == b.IsRelayed && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
 
-    /// <summary>Offsets are shown to people. One is the difference of two readings in whole milliseconds, and goes to and fro by one.</summary>
+    /// <summary>
+    /// Whether the clock offset has changed by enough to display. An offset is the difference of two readings in whole
+    /// milliseconds, so it jitters by one.
+    /// </summary>
     private static bool IsOtherOffset(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;
 
-    /// <summary>Latencies only choose among replicas, so that small changes do not make a new view.</summary>
+    /// <summary>
+    /// Whether the latency has changed significantly. Latencies only rank replicas, so small changes do not justify a
+    /// new view.
+    /// </summary>
     private static bool IsOtherLatency(PeerState a, PeerState b) =>
         Math.Abs(a.LatencyMicros - b.LatencyMicros) > Math.Max(200, a.LatencyMicros / 2)
         || Math.Abs(a.SiteRoundTripMs - b.SiteRoundTripMs) > Math.Max(2, a.SiteRoundTripMs / 8);

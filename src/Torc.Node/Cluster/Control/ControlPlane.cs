@@ -1,9 +1,10 @@
 // The part of a node that does not deal with keys. It forms the cluster, and tracks which nodes are up, which replicas
 // are in sync, and whose clock is right.
 //
-// Like a shard, it is a state machine that runs in turns under its own lock. It publishes an immutable ClusterView,
-// which shards and sessions read. A cluster map is used, and sent to other nodes, only after the host has made it
-// durable.
+// Like a shard, it is a state machine that handles batches of inputs under its own lock, and writes its effects to an
+// Outbox. It publishes an immutable ClusterView, which shards and sessions read. A cluster map is used, and sent to
+// other nodes, only after the host has made it durable. A guest is a linked node that is not a member, such as one that
+// asks to join.
 //
 // There are two failure detectors, because there are two questions. PeerHealth says whether a peer can take requests,
 // which requires an open link with heartbeats, so a broken link gives an immediate no. Gossip says whether the peer is
@@ -27,7 +28,9 @@ namespace Torc.Node.Cluster.Control;
 
 public sealed class ControlPlane
 {
-    /// <summary>For this long, only the node that made a large cluster's first map hands it out.</summary>
+    /// <summary>
+    /// For this long after formation, only the node that created a large cluster's first map distributes it.
+    /// </summary>
     private const long FirstMapMicros = 1_000_000;
 
     private readonly TorcNode _node;
@@ -50,7 +53,7 @@ public sealed class ControlPlane
     private readonly PartialMesh _mesh;
     private readonly MapTransfers _mapTransfers = new();
     private bool _asksForMaps; // a peer's greeting has left out its map
-    private int _roundsPerTurn = 1; // of the links that take turns at heartbeats
+    private int _roundsPerTurn = 1; // heartbeats rotate over the links, and reach each link once in this many rounds
     private long _sharesMapFromMicros;
     private FormationOutcome _made;
     private ClusterMap? _mapInUse;
@@ -81,7 +84,7 @@ public sealed class ControlPlane
         Publish(default);
     }
 
-    /// <summary>The newest snapshot. Replaced by turns of the control plane; read from anywhere.</summary>
+    /// <summary>The latest snapshot. Only the control plane replaces it, and any thread may read it.</summary>
     public ClusterView View { get; private set; }
 
     public NodeInfo Self => _self;
@@ -103,39 +106,46 @@ public sealed class ControlPlane
 
     internal ClosingLinks ClosingLinks { get; }
 
-    /// <summary>Equal on all nodes that were told the same first nodes and settings; checked when a link opens.</summary>
+    /// <summary>A hash of the initial node list and the cluster settings. Peers compare it when a link opens.</summary>
     public ulong SettingsDigest { get; }
 
     /// <inheritdoc cref="Formation.IsCoordinated"/>
     public bool IsFormationCoordinated => _options.UsesLinksOnDemand(_settings.LevelMax, _settings.FirstNodes.Count);
 
-    /// <summary>Whom to keep links open to. Replaced, never changed: readable from anywhere.</summary>
+    /// <summary>The nodes to keep links open to. The array is immutable, so any thread may read it.</summary>
     public ImmutableArray<LinkTarget> Targets => _targets.Present;
 
-    /// <summary>Whom to open links with, and how this node greets: for a handshake that begins now. Replaced, never changed.</summary>
+    /// <summary>
+    /// An immutable snapshot for new handshakes, which says which nodes to accept and how this node introduces itself.
+    /// </summary>
     public LinkPolicy Policy { get; private set; }
 
-    /// <summary>Who wants to be let into the cluster, by way of this member.</summary>
+    /// <summary>The nodes that are asking this member to join the cluster.</summary>
     public Admissions Admissions { get; } = new();
 
-    /// <summary>Of a node that joins: the newest map that it was shown, or null.</summary>
+    /// <summary>While this node is joining, the newest map that it has received, or null.</summary>
     public ClusterMap? SeenMap => _joiner.SeenMap;
 
-    /// <summary>Of a node that joins: why it is not let in, as far as it was told; empty while it only waits.</summary>
+    /// <summary>While this node is joining, the reason why it was refused, or empty if it is only waiting.</summary>
     public string JoinProblem => _joiner.Problem;
 
-    /// <summary>Why the first nodes make no cluster although all were heard; empty otherwise.</summary>
+    /// <summary>
+    /// The reason why the initial nodes cannot form a cluster even though all have responded, or empty.
+    /// </summary>
     public string FormationProblem => _formation.Problem;
 
     /// <summary>
-    /// This run made or joined the first map with the data directory it still has: its copies lack nothing that was acknowledged.
+    /// Whether this process created or adopted the cluster's first map with its current data directory, so that its
+    /// replicas cannot lack any acknowledged write.
     /// </summary>
     public bool WasBornWithMap => _made is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
 
-    /// <summary>Silence on a link after which its peer counts as down; a living one is never silent for twice as long.</summary>
+    /// <summary>
+    /// How long a link may be silent before its peer counts as down. A live peer is never silent for twice this time.
+    /// </summary>
     public long LinkSilenceMs => (long)_options.PeerSilenceMs * _health.Stretch;
 
-    /// <summary>What became of the last requests to change the cluster that were made on this node.</summary>
+    /// <summary>The status of the latest cluster change requests that were made through this node.</summary>
     public ImmutableArray<ClusterRequestReport> Requests => _changes.Reports;
 
     /// <summary>Call once, before anything else.</summary>
@@ -155,7 +165,9 @@ public sealed class ControlPlane
         Refresh(now, outbox);
     }
 
-    /// <summary>The host made <see cref="Outbox.MapToPersist"/> durable: the cluster is formed for this node, or its map has changed.</summary>
+    /// <summary>
+    /// Called when the host has made <see cref="Outbox.MapToPersist"/> durable. The node then starts using the map.
+    /// </summary>
     public void OnMapPersisted(ClusterMap map, Instant now, Outbox outbox)
     {
         _mapBeingSaved = null;
@@ -176,7 +188,8 @@ public sealed class ControlPlane
             TakeId(listed.Id, map, outbox);
         outbox.Events.Add(_mapInUse is null
             ? new NodeEvent(NodeEventKind.Formed, Detail: $"cluster {map.ClusterId:x16} of {map.Nodes.Count} nodes")
-            : new NodeEvent(NodeEventKind.MapAdvanced, Detail: $"epoch {map.Epoch}, {map.Nodes.Count} nodes{(map.Level == _mapInUse.Level ? "" : $", level {map.Level}")}"));
+            : new NodeEvent(NodeEventKind.MapAdvanced, Detail: $"epoch {map.Epoch}, {map.Nodes.Count} nodes"
+                + $"{(map.Level == _mapInUse.Level ? "" : $", level {map.Level}")}"));
         if (_mapInUse is not null && _mapInUse.Failovers.Id != map.Failovers.Id)
             outbox.Events.Add(new NodeEvent(NodeEventKind.FailedOver, Detail: map.Failovers.All[^1].DataCentre));
         if (map != _formation.Map)
@@ -185,29 +198,36 @@ public sealed class ControlPlane
         if (_mapInUse is null && _made == FormationOutcome.Adopted)
             _sharesMapFromMicros = now.MonotonicMicros + FirstMapMicros;
         Use(map, now, outbox);
-        // Removed ones and guests too: this is how they hear of it.
+        // Greet removed nodes and guests too, because this is how they learn of the new map.
         foreach (ushort node in _linked)
             SendGreeting(node, outbox);
         Refresh(now, outbox);
     }
 
-    /// <summary>The host made <see cref="Outbox.VoteToPersist"/> durable, and all votes before it.</summary>
+    /// <summary>
+    /// Called when the host has made <see cref="Outbox.VoteToPersist"/>, and all earlier votes, durable.
+    /// </summary>
     public void OnVoteSaved(Vote vote, Instant now, Outbox outbox)
     {
         _register.OnVoteSaved(vote.Number);
         Refresh(now, outbox);
     }
 
-    /// <summary>An operator asks for a change of the cluster; <see cref="Requests"/> tells what became of it.</summary>
+    /// <summary>
+    /// Submits an operator's request to change the cluster. Its outcome appears in <see cref="Requests"/>.
+    /// </summary>
     public void Ask(ClusterRequest request, Instant now, Outbox outbox)
     {
-        if (_changes.Ask(request, _mapInUse, _mapBeingSaved is not null, _membership >= MembershipState.Removed ? MembershipErrors.OfFormer(_membership) : "", outbox) is { } recovered)
+        if (_changes.Ask(request, _mapInUse, _mapBeingSaved is not null,
+            _membership >= MembershipState.Removed ? MembershipErrors.OfFormer(_membership) : "",
+            outbox) is { } recovered)
             Offer(recovered, _self.Id, outbox);
         Refresh(now, outbox);
     }
 
     /// <summary>
-    /// The process is about to end: peers are told, who pass this node over from then on, and it passes over itself. See <see cref="PeersKnowOfStop"/>.
+    /// Announces that the process is shutting down. From then on, both the peers and this node route requests to other
+    /// replicas. See <see cref="PeersKnowOfStop"/>.
     /// </summary>
     public void BeginStopping(Instant now, Outbox outbox)
     {
@@ -217,10 +237,13 @@ public sealed class ControlPlane
         Refresh(now, outbox);
     }
 
-    /// <summary>Every member that is up has answered that it knows that this node stops. Readable from anywhere.</summary>
+    /// <summary>Whether every member that is up has acknowledged this node's shutdown. Thread-safe.</summary>
     public bool PeersKnowOfStop { get; private set; }
 
-    /// <summary>A peer knows of more of this node's log than was found at this start: see <see cref="LogPositions"/>.</summary>
+    /// <summary>
+    /// Called when a peer has seen a later position of this node's log than the node found at startup (see
+    /// <see cref="LogPositions"/>).
+    /// </summary>
     public void OnLogRolledBack(string detail, Instant now, Outbox outbox)
     {
         if (_heartbeats.Positions.TryMarkRolledBack())
@@ -228,7 +251,10 @@ public sealed class ControlPlane
         Refresh(now, outbox);
     }
 
-    /// <summary>A peer goes by another process with a copy of this node's data directory: see <see cref="KnownRuns"/>.</summary>
+    /// <summary>
+    /// Called when a peer recognizes another process, which runs on a copy of this node's data directory, as this node
+    /// (see <see cref="KnownRuns"/>).
+    /// </summary>
     public void OnReplaced(string detail, Instant now, Outbox outbox)
     {
         if (_membership >= MembershipState.Removed)
@@ -246,14 +272,14 @@ public sealed class ControlPlane
     /// <summary>The time up to which silence on the link to a peer was expected, or 0. Thread-safe.</summary>
     public long ExcusedMicrosOf(ushort node) => _mesh.ExcusedMicrosOf(node);
 
-    /// <summary>Frames have begun to wait in a peer's <see cref="LinkQueue"/>.</summary>
+    /// <summary>Called when frames have begun to wait in a peer's <see cref="LinkQueue"/>.</summary>
     public void OnLinkNeeded(ushort node, Instant now, Outbox outbox)
     {
         _mesh.Links.OnNeeded(node, now, outbox);
         Refresh(now, outbox);
     }
 
-    /// <summary>A link to a peer is open in both directions.</summary>
+    /// <summary>Called when a link to a peer is open in both directions.</summary>
     public void OnLinkUp(ushort node, Instant now, Outbox outbox)
     {
         _linked.Add(node);
@@ -350,7 +376,7 @@ public sealed class ControlPlane
             PeerMessageKind.Greeting => TryGreeting(from, message, now, outbox),
             PeerMessageKind.Consensus => _register.TryReceive(from, message.Body, now),
             PeerMessageKind.Map or (>= PeerMessageKind.GossipRound and <= PeerMessageKind.NewerMap) => TryGossip(from, message, now, outbox),
-            PeerMessageKind.JoinAnswer => true, // to what this node asked before it was a member
+            PeerMessageKind.JoinAnswer => true, // a late answer to this node's own join request
             >= PeerMessageKind.MemberStatuses and <= PeerMessageKind.LinkClosing =>
                 _mesh.TryReceive(from, message, now, outbox),
             PeerMessageKind.MapQuestion when _mesh.IsEnabled => _mapTransfers.TryAnswer(from, message.Body, outbox),
@@ -445,8 +471,8 @@ public sealed class ControlPlane
     }
 
     /// <summary>
-    /// Takes a newer map of this cluster that a peer has, one at a time: a map that comes while another is made durable is offered
-    /// again in the next round.
+    /// Starts saving a newer map of this cluster. Only one map is saved at a time. A map that arrives during a save is
+    /// ignored, and peers offer it again in the next round.
     /// </summary>
     private void Offer(ClusterMap map, ushort from, Outbox outbox)
     {
@@ -455,7 +481,7 @@ public sealed class ControlPlane
         if (_mapInUse is not { } current || _mapBeingSaved is not null || map.ClusterId != current.ClusterId || map.Epoch <= current.Epoch)
             return;
         if (!map.Failovers.Includes(current.Failovers))
-            return; // it comes from a side that was declared lost, whatever its epoch
+            return; // regardless of its epoch, the map comes from a data center that a failover declared lost
         if (map.Failovers.Id != current.Failovers.Id && !map.HasMember(_self.Id, _self.Birth))
             return;
         if (_membership != MembershipState.Member || map.PartitionCount != current.PartitionCount)
@@ -467,7 +493,10 @@ public sealed class ControlPlane
         outbox.MapToPersist = map;
     }
 
-    /// <summary>Returns true if the map declares this node lost. The node is fenced once it has saved that.</summary>
+    /// <summary>
+    /// Returns true if a failover in the map declares this node lost. The node stops serving once it has saved that
+    /// map.
+    /// </summary>
     private bool TryBecomeLost(ClusterMap map, NodeInfo sender, ushort link, Outbox outbox)
     {
         if (_membership != MembershipState.Member || !FailoverFence.DeclaresLost(_mapInUse!, map, _self, sender))
@@ -479,7 +508,7 @@ public sealed class ControlPlane
         return true;
     }
 
-    /// <summary>A guest that has a map may be on the other side of a failover.</summary>
+    /// <summary>Checks a guest's map, because the guest may be on the other side of a data center failover.</summary>
     private void OnGuestGreeting(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
         if (_mapInUse is null || !Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Map is null)
@@ -507,7 +536,7 @@ public sealed class ControlPlane
             _gossip.Heard(node, now);
     }
 
-    /// <summary>The machines that know this node by its id.</summary>
+    /// <summary>Creates the state machines that depend on this node's ID.</summary>
     [MemberNotNull(nameof(_self), nameof(_formation), nameof(_health), nameof(_gossip), nameof(_register), nameof(_changes))]
     private void Initialize(NodeInfo self, ClusterMap? map)
     {
@@ -518,11 +547,15 @@ public sealed class ControlPlane
         _gossip = new Gossip(self.Id, incarnation, _options.Health, new SeededRandom(incarnation).Fork($"gossip of node {self.Id}"));
         _register = new MapRegister(
             new Voter(self.Id, self.Birth), _node.Actor, new SeededRandom(incarnation).Fork($"proposals of node {self.Id}"), _node.Identity.Vote);
-        _changes = new ChangeCoordinator(self.Id, _register, _reports, _options.MovesPerNodeMax, map => AddressCorrection.Correct(map, self, _settings, _reports.AddressOf),
+        _changes = new ChangeCoordinator(self.Id, _register, _reports, _options.MovesPerNodeMax,
+            map => AddressCorrection.Correct(map, self, _settings, _reports.AddressOf),
             ProposeAutomatically);
     }
 
-    /// <summary>The two steps always run, because they also keep track of time.</summary>
+    /// <summary>
+    /// Returns the next map that this node proposes on its own, or null. The autoscaling and self-healing steps always
+    /// run, because they also track elapsed time.
+    /// </summary>
     private ClusterMap? ProposeAutomatically(ClusterMap map, Instant now)
     {
         ClusterMap? scaled = _node.Scaling?.Step(map, now);
@@ -539,7 +572,9 @@ public sealed class ControlPlane
         return null;
     }
 
-    /// <summary>The id that a map gives this node becomes its own; its links know it by none and are opened anew.</summary>
+    /// <summary>
+    /// Adopts a new node ID. The open links were established without that ID, so they are closed and reopened.
+    /// </summary>
     private void TakeId(ushort id, ClusterMap? map, Outbox outbox)
     {
         _node.AdoptId(_self with { Id = id });
@@ -556,7 +591,8 @@ public sealed class ControlPlane
         _membership = FormerStateIn(map, _self);
         string why = MembershipErrors.OfFormer(_membership);
         _changes.End(why);
-        // This node may be the only one that knows yet. The map that a lost node saves is not meant for survivors.
+        // Send the map on, because this node may be the only one that has it. A node that a failover declared lost
+        // sends its map only to other fenced nodes.
         bool isLost = _membership == MembershipState.Lost;
         foreach (ushort peer in _linked.Where(peer => isLost ? map.IsFenced(peer) : map.PlaceOf(peer) >= 0))
             MapMessages.WriteMap(outbox.Immediate(peer), map);
@@ -565,7 +601,9 @@ public sealed class ControlPlane
             new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: $"by the map of epoch {map.Epoch}: {why}"));
     }
 
-    /// <summary>What this node says regularly over a link: that it lives, or that it wants to be let in. To guests it says nothing by itself.</summary>
+    /// <summary>
+    /// Sends a heartbeat, or a join request while this node is joining. Guests get no periodic messages.
+    /// </summary>
     private void SendPeriodic(ushort node, Instant now, Outbox outbox)
     {
         if (_membership == MembershipState.Joining)
@@ -574,7 +612,10 @@ public sealed class ControlPlane
             _heartbeats.Send(node, now, outbox);
     }
 
-    /// <summary>A guest asks to be let in; or this node is one, and a member answers. All else between them is dropped.</summary>
+    /// <summary>
+    /// Handles a message from a guest, or from a member while this node is joining. Only greetings and join messages
+    /// are processed.
+    /// </summary>
     private void OnGuestMessage(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
         if (_membership == MembershipState.Joining)
@@ -632,7 +673,8 @@ public sealed class ControlPlane
 
     private void SendGreeting(ushort node, Outbox outbox, bool needsMap = false)
     {
-        // A map that is not durable here yet must not be told: this node could forget that it was a member.
+        // Do not send a map before it is durable here, because after a crash this node could forget that it was a
+        // member.
         if (_membership == MembershipState.Joining || (_formation.Map is not null && _mapInUse is null))
             return;
         ByteWriter body = outbox.Immediate(node).Begin(PeerMessageKind.Greeting, PeerFrame.ControlPartition);
@@ -642,7 +684,9 @@ public sealed class ControlPlane
         outbox.Immediate(node).End();
     }
 
-    /// <summary>Says what the register has to say, and publishes a new view when anything that decisions hang on has changed.</summary>
+    /// <summary>
+    /// Sends pending consensus messages, and publishes a new view if anything that affects decisions has changed.
+    /// </summary>
     private void Refresh(Instant now, Outbox outbox)
     {
         _register.Flush(now, outbox);
@@ -653,7 +697,10 @@ public sealed class ControlPlane
         Publish(now, outbox);
     }
 
-    /// <summary>Who does not answer is not waited for, and who is no member coordinates nothing.</summary>
+    /// <summary>
+    /// Whether all linked members that are up have acknowledged the shutdown. A node that is not a member need not
+    /// wait, because it coordinates nothing.
+    /// </summary>
     private bool AllKnowOfStop(Instant now) => _membership != MembershipState.Member
         || _linked.All(peer => GuestLinks.IsGuest(peer) || !_health.IsUp(peer, now) || _heartbeats.KnowsOfStop(peer));
 
@@ -665,8 +712,14 @@ public sealed class ControlPlane
         ImmutableArray<ushort>? needed = _mesh.IsEnabled ? _mesh.Links.ToDial : null;
         _targets.OnCandidates(Admissions.Candidates);
         _targets.Update(_membership, _self, _mapInUse ?? _joiner.SeenMap, _linked, needed, now);
-        if (Policy is null || Policy.Self != _self || Policy.Membership != _membership || Policy.Map != _mapInUse || Policy.Logs != _heartbeats.Positions.Reported || Policy.Runs != _heartbeats.Positions.Runs)
-            Policy = new LinkPolicy(_self, _membership, _mapInUse, _settings.FirstNodes.Count) { LevelMax = _settings.LevelMax, Logs = _heartbeats.Positions.Reported, Runs = _heartbeats.Positions.Runs };
+        if (Policy is null || Policy.Self != _self || Policy.Membership != _membership || Policy.Map != _mapInUse
+            || Policy.Logs != _heartbeats.Positions.Reported || Policy.Runs != _heartbeats.Positions.Runs)
+            Policy = new LinkPolicy(_self, _membership, _mapInUse, _settings.FirstNodes.Count)
+            {
+                LevelMax = _settings.LevelMax,
+                Logs = _heartbeats.Positions.Reported,
+                Runs = _heartbeats.Positions.Runs
+            };
         bool isIncremental = _mesh.IsEnabled && View is { UsesLinksOnDemand: true } && View.Map == _mapInUse;
         ClusterView next = isIncremental ? UpdateView(View!, now) : MakeView(now);
         _mesh.Changed.Clear();
@@ -696,7 +749,7 @@ public sealed class ControlPlane
         return ViewOf(peers.DrainToImmutable(), MeasureClock(now), now);
     }
 
-    /// <summary>Looks only at the members that may have changed, and returns the same view if nothing has.</summary>
+    /// <summary>Recomputes only the members that may have changed, and returns the same view if nothing has.</summary>
     private ClusterView UpdateView(ClusterView view, Instant now)
     {
         AgreedClock clock = _mesh.Changed.Count > 0 ? MeasureClock(now) : view.Clock;
