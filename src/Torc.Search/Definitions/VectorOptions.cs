@@ -26,7 +26,9 @@ public enum VectorMetric
     Cosine,
 }
 
-/// <param name="Links">HNSW's M: the neighbours of a node on an upper level. The lowest has twice as many.</param>
+/// <param name="Links">
+/// HNSW's M: the maximum number of neighbors of a node on an upper level. Level 0 allows twice as many.
+/// </param>
 /// <param name="BuildBreadth">HNSW's EF_CONSTRUCTION.</param>
 /// <param name="SearchBreadth">HNSW's EF_RUNTIME.</param>
 public sealed record VectorOptions(
@@ -36,7 +38,7 @@ public sealed record VectorOptions(
     public const int LinksMax = 128;
     public const int BreadthMax = 16_384;
 
-    /// <summary>The length of a vector in a hash or a parameter.</summary>
+    /// <summary>The size in bytes of a vector as clients send it, in a hash field or a query parameter.</summary>
     public int Bytes => Dimensions * Element switch
     {
         VectorElement.Float64 => 8,
@@ -61,7 +63,8 @@ public sealed record VectorOptions(
             else if (arguments.Take("DIM"))
                 options = options with { Dimensions = (int)arguments.Integer("DIM", 1, DimensionsMax) };
             else if (arguments.Take("INITIAL_CAP") || arguments.Take("BLOCK_SIZE") || arguments.Take("EPSILON"))
-                arguments.Number("its value", 0, long.MaxValue); // memory grows by itself, and ranges are exact
+                // Ignored, because storage grows on demand and range queries are exact.
+                arguments.Number("its value", 0, long.MaxValue);
             else
                 options = options.WithGraphOption(arguments) ?? throw arguments.Unknown();
         }

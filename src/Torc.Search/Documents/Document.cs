@@ -8,20 +8,28 @@ public enum DocumentRead
     Found,
     Missing,
 
-    /// <summary>The row is on disk. The source fetches it, and the run is stepped again.</summary>
+    /// <summary>
+    /// The row is on disk. The source has started to fetch it, so the query must retry in a later step.
+    /// </summary>
     NotNow,
 }
 
-/// <summary>Gives a run the rows that it needs. A document is valid until the next read, or the end of the step.</summary>
+/// <summary>
+/// Supplies stored rows to a running query, which executes in short steps. A returned document is valid until the next
+/// read or the end of the current step.
+/// </summary>
 public interface IDocumentSource
 {
     DocumentRead Read(ReadOnlySpan<byte> key, out Document document);
 
-    /// <summary>Reads at least the named fields of a hash, or all if that is null. JSON is always read whole.</summary>
+    /// <summary>
+    /// Reads at least the named fields of a hash, or all fields if <paramref name="fields"/> is null. A JSON document
+    /// is always read in full.
+    /// </summary>
     DocumentRead Read(ReadOnlySpan<byte> key, byte[][]? fields, out Document document) => Read(key, out document);
 }
 
-/// <summary>A view of what a key holds: the pairs of a hash, or JSON text.</summary>
+/// <summary>A view of a key's value: either the field-value pairs of a hash, or JSON text.</summary>
 public readonly ref struct Document
 {
     private Document(ReadOnlySpan<byte> bytes, bool isJson)
@@ -34,15 +42,17 @@ public readonly ref struct Document
 
     public bool IsJson { get; }
 
-    /// <summary>Names and values in turn, each as <see cref="ByteWriter.WriteBlob"/> writes it.</summary>
+    /// <summary>Wraps alternating field names and values, each encoded by <see cref="ByteWriter.WriteBlob"/>.</summary>
     public static Document OfPairs(ReadOnlySpan<byte> pairs) => new(pairs, false);
 
     public static Document OfJson(ReadOnlySpan<byte> text) => new(text, true);
 
-    /// <summary>The pairs of a hash. JSON has one: <c>$</c> and the text.</summary>
+    /// <summary>
+    /// Enumerates the field-value pairs of a hash. A JSON document has a single pair: <c>$</c> and its text.
+    /// </summary>
     public Enumerator GetEnumerator() => new(this);
 
-    /// <summary>The value of a hash's field.</summary>
+    /// <summary>Looks up the value of a hash field.</summary>
     public bool TryFind(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
         foreach (Pair pair in this)
@@ -56,8 +66,9 @@ public readonly ref struct Document
     }
 
     /// <summary>
-    /// Appends a value as RETURN and LOAD show it; false when there is none. Of JSON that is the first value at the path,
-    /// a string without its quotes, a truth as 1 or 0; from dialect 3 on, an array of all.
+    /// Appends the value at a path in the format of the RETURN and LOAD options, or returns false if it is missing. For
+    /// JSON, dialects 1 and 2 return the first match, with strings unquoted and Booleans as 1 or 0. Dialect 3 and later
+    /// return an array of all matches.
     /// </summary>
     public bool TryWrite(FieldPath path, int dialect, PathWork work, ByteWriter to)
     {

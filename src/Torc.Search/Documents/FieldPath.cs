@@ -7,27 +7,33 @@ using Torc.Search.Json;
 namespace Torc.Search.Documents;
 
 /// <summary>
-/// Where a value is: the name of a hash's field, or a path as JSON.GET takes it. Paths of names, indexes and stars are followed in the text itself;
-/// for the others the document is parsed into a tree. Immutable.
+/// The immutable location of a value in a document: a hash field name, or a path in the syntax of JSON.GET. A path with
+/// only names, array indexes and wildcards is evaluated by streaming through the JSON text. Any other path requires
+/// parsing the document into a tree.
 /// </summary>
 public sealed class FieldPath
 {
     private const int PathCharsMax = 512;
 
-    /// <summary>To go through a text is cheaper than to make a tree of it, which takes a step for each byte.</summary>
+    /// <summary>
+    /// The number of streamed bytes that cost one step of the work budget. Building a tree is more expensive, and costs
+    /// one step per byte.
+    /// </summary>
     private const int ReadBytesOfStep = 8;
 
     private readonly Step[]? _steps;
     private readonly DocumentPath? _path;
 
-    private FieldPath(string text, DocumentPath? path) => (Text, Name, _steps, _path) = (text, Encoding.UTF8.GetBytes(text), path is null ? null : PlainSteps(path), path);
+    private FieldPath(string text, DocumentPath? path) =>
+        (Text, Name, _steps, _path) =
+        (text, Encoding.UTF8.GetBytes(text), path is null ? null : PlainSteps(path), path);
 
     public string Text { get; }
 
     /// <summary>For <c>$name</c>: the path <c>$.name</c>, which applies unless a member is called "$name".</summary>
     private FieldPath? Fallback { get; init; }
 
-    /// <summary>The text as UTF-8.</summary>
+    /// <summary><see cref="Text"/> encoded as UTF-8.</summary>
     public byte[] Name { get; }
 
     /// <inheritdoc cref="DocumentPath.Refusal"/>
@@ -36,7 +42,7 @@ public sealed class FieldPath
     /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
     public bool NeedsLevel7 => _path is { NeedsLevel7: true };
 
-    /// <exception cref="SearchException">The text is no JSONPath.</exception>
+    /// <exception cref="SearchException">The text is not a valid JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
     {
         if (!isJson)
@@ -56,8 +62,11 @@ public sealed class FieldPath
         }
     }
 
-    /// <summary>Appends the JSON text of each value at the path as a blob; false when the document is malformed.</summary>
-    /// <exception cref="SearchException">The work, or the document, is over a limit.</exception>
+    /// <summary>
+    /// Appends the JSON text of each value at the path as a length-prefixed blob. Returns false if the document is
+    /// malformed.
+    /// </summary>
+    /// <exception cref="SearchException">The work budget is exhausted, or the document exceeds a limit.</exception>
     public bool TrySelect(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
     {
         int before = to.Length;
@@ -90,7 +99,9 @@ public sealed class FieldPath
         }
     }
 
-    /// <summary>Null when the path has more than names, indexes from the front and stars.</summary>
+    /// <summary>
+    /// Converts a path for streaming. Returns null if it uses anything but names, non-negative indexes and wildcards.
+    /// </summary>
     private static Step[]? PlainSteps(DocumentPath path)
     {
         Step?[] steps = Array.ConvertAll(path.Steps, static step => step.Descends ? (Step?)null : step.Selectors switch
@@ -103,7 +114,10 @@ public sealed class FieldPath
         return steps.Contains(null) ? null : [.. steps.OfType<Step>()];
     }
 
-    /// <summary>From the first token of a value. With <paramref name="readsOn"/> it ends on the last one; else where it has seen enough.</summary>
+    /// <summary>
+    /// Applies the steps to the value that starts at the reader's current token. If <paramref name="readsOn"/> is set,
+    /// the reader is left on the value's last token. Otherwise it stops as soon as no more matches are possible.
+    /// </summary>
     private static void Follow(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, ReadOnlySpan<Step> steps, bool readsOn, ByteWriter to)
     {
         if (steps.IsEmpty)
@@ -134,7 +148,10 @@ public sealed class FieldPath
         }
     }
 
-    /// <summary>Whoever takes the values reads them again, so their bytes are work too.</summary>
+    /// <summary>
+    /// Evaluates the path on a parsed tree. The bytes of the selected values are also charged to the budget, because
+    /// the caller reads them again.
+    /// </summary>
     private void SelectInTree(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
     {
         work.Spend(json.Length);
@@ -158,6 +175,8 @@ public sealed class FieldPath
         }
     }
 
-    /// <summary>A member's name, or an index, or with neither every child.</summary>
+    /// <summary>
+    /// Selects an object member by name or an array element by index. With neither, it selects all children.
+    /// </summary>
     private readonly record struct Step(byte[]? Name, int Index);
 }

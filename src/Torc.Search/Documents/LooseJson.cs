@@ -4,7 +4,7 @@ using Torc.Search.Json;
 
 namespace Torc.Search.Documents;
 
-/// <summary>JSON that may be malformed: a plain string can hold anything.</summary>
+/// <summary>Helpers for reading JSON that may be malformed, because an indexed string key can hold any bytes.</summary>
 internal static class LooseJson
 {
     public const int DepthMax = JsonLimits.ReadDepthMax;
@@ -14,7 +14,7 @@ internal static class LooseJson
     /// <summary>Whether the text is one JSON object or array.</summary>
     public static bool IsDocument(ReadOnlySpan<byte> text)
     {
-        // Most strings that are no JSON are told without the cost of an exception.
+        // This check rejects most non-JSON strings without the cost of an exception.
         if (text.Trim(" \t\r\n"u8) is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']']))
             return false;
         try
@@ -28,7 +28,9 @@ internal static class LooseJson
         }
     }
 
-    /// <summary>Appends the string that the reader stands on, without its escapes; false when they spell no text.</summary>
+    /// <summary>
+    /// Appends the reader's current string token, unescaped. Returns false if it is not valid Unicode.
+    /// </summary>
     public static bool TryWriteString(ref Utf8JsonReader reader, ByteWriter to)
     {
         if (!reader.ValueIsEscaped)

@@ -3,9 +3,10 @@ using Torc.Search.Definitions;
 namespace Torc.Search.Documents;
 
 /// <summary>
-/// What the paths of a schema, or of a query, may together spend on one JSON document: they are followed in one piece on an event loop.
-/// The limit grows with the document, so work that is cut by bytes stays short. It depends on nothing else, so all replicas leave out the same documents.
-/// A step is about 10 ns.
+/// The work budget that the JSONPaths of a schema or query share on one JSON document, in steps of about 10 ns. It is
+/// needed because paths are evaluated on an event loop without yielding.
+/// The limit grows with the document's length, so a batch that is bounded in bytes is also bounded in time. The limit
+/// depends on nothing else, so all replicas reject the same documents.
 /// </summary>
 public sealed class PathWork
 {
@@ -17,7 +18,7 @@ public sealed class PathWork
 
     internal long Left => _limit - Spent;
 
-    /// <summary>Nothing is spent on this document yet.</summary>
+    /// <summary>Resets the budget for a new document.</summary>
     public PathWork Begin(Document document)
     {
         (_limit, Spent) = (Math.Min(StepsMin + (document.Bytes.Length * StepsOfByte), StepsMax), 0);

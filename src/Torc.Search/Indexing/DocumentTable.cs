@@ -4,15 +4,19 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>The version of a row. A part compares it, and orders hits that tie by it, the lesser first.</summary>
+/// <summary>
+/// The version of a stored row, which is opaque to the index. It is used to detect updates and to break ties between
+/// search results, lower version first.
+/// </summary>
 public readonly record struct DocumentVersion(ulong High, ulong Low)
 {
     internal int CompareTo(DocumentVersion other) => High != other.High ? High.CompareTo(other.High) : Low.CompareTo(other.Low);
 }
 
 /// <summary>
-/// The documents of a part by number. A key keeps its number for as long as it is there, and a run goes through the numbers upwards,
-/// so it meets a key once. A key that comes back may get another number: a run passes over all that was born after it began.
+/// The documents of one shard's local index, by document ID. A key keeps its ID until it is removed, and a query scans
+/// IDs in ascending order, so it sees each key once. A key that is removed and added again may get another ID, so every
+/// insert gets a sequence number, and a query skips documents that were inserted after it started.
 /// </summary>
 internal sealed class DocumentTable(ulong seed)
 {
@@ -22,27 +26,30 @@ internal sealed class DocumentTable(ulong seed)
     private readonly Column<ushort> _partitions = new();
     private readonly Column<long> _expiries = new();
 
-    /// <summary>For each page the last birth in it.</summary>
+    /// <summary>For each page of IDs, the sequence number of its latest insert.</summary>
     private readonly Column<long> _pageBirths = new();
 
-    /// <summary>For each partition its documents, and the last birth before it was removed.</summary>
+    /// <summary>
+    /// For each partition, its document count and the insert sequence number at which it was last dropped
+    /// (<c>Floor</c>). Documents inserted up to that point count as deleted.
+    /// </summary>
     private (int Count, long Floor)[] _byPartition = [];
 
     public NameTable Keys { get; } = new(seed);
 
-    /// <summary>The numbers in use, those of removed partitions included.</summary>
+    /// <summary>The IDs in use, including those of dropped partitions that have not been freed yet.</summary>
     public Bits Used { get; } = new();
 
     public PartitionSet Held { get; } = new();
 
-    /// <summary>Greater than every partition that was ever held.</summary>
+    /// <summary>An exclusive upper bound on all partition numbers that the table has ever contained.</summary>
     public int PartitionsEnd => _byPartition.Length;
 
     public int Count { get; private set; }
 
     public long Births { get; private set; }
 
-    /// <summary>Documents of removed partitions are still to be freed.</summary>
+    /// <summary>Whether documents of dropped partitions are still waiting to be freed.</summary>
     public bool HasDoomed => Count < Used.Count;
 
     public long Bytes => (long)Used.Count * BytesPerDocument + Keys.Bytes;
@@ -54,7 +61,7 @@ internal sealed class DocumentTable(ulong seed)
 
     public int Partition(int id) => _partitions[id];
 
-    /// <summary>The low bits of the count of changes when it last got values.</summary>
+    /// <summary>The low 32 bits of the index's update counter at the document's last update.</summary>
     public ref uint Change(int id) => ref _stamps.At(id).Change;
 
     public bool IsDoomed(int id) => HasDoomed && _stamps[id].Born <= _byPartition[_partitions[id]].Floor;
@@ -102,7 +109,9 @@ internal sealed class DocumentTable(ulong seed)
         Keys.Remove(id);
     }
 
-    /// <summary>Its documents count no more from now on; false if it had none.</summary>
+    /// <summary>
+    /// Hides all documents of a partition, which are freed later. Returns false if the partition has no documents.
+    /// </summary>
     public bool Doom(int partition)
     {
         if (!Held.Contains(partition))
@@ -113,8 +122,11 @@ internal sealed class DocumentTable(ulong seed)
         return true;
     }
 
-    /// <summary>Keeps the documents that a run may see; returns the work.</summary>
-    /// <param name="partitions">Null: all.</param>
+    /// <summary>
+    /// Removes from the window the documents that are expired, dropped, in other partitions, or inserted after sequence
+    /// number <paramref name="births"/>. Returns the cost in work units.
+    /// </summary>
+    /// <param name="partitions">The partitions that the query covers, or null for all.</param>
     public int KeepVisible(Window window, PartitionSet? partitions, long nowMs, long births)
     {
         long[]? expiries = _expiries.Page(window.Start);

@@ -1,12 +1,12 @@
 namespace Torc.Search.Indexing;
 
-/// <summary>The sphere on which places lie, for queries and expressions alike.</summary>
+/// <summary>The spherical model of the Earth that geo queries and aggregation expressions share.</summary>
 internal static class Earth
 {
-    /// <summary>As Redis has it.</summary>
+    /// <summary>The same radius that Redis uses.</summary>
     public const double RadiusMeters = 6_372_797.560856;
 
-    /// <summary>Between two places in degrees, by the haversine.</summary>
+    /// <summary>Returns the haversine distance in meters between two points that are given in degrees.</summary>
     public static double Meters(double longitude, double latitude, double toLongitude, double toLatitude)
     {
         double north = Math.Sin(double.DegreesToRadians(toLatitude - latitude) / 2), east = Math.Sin(double.DegreesToRadians(toLongitude - longitude) / 2);

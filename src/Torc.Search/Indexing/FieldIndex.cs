@@ -3,7 +3,7 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>What a part knows of one field.</summary>
+/// <summary>The index data of one schema field on one shard.</summary>
 internal abstract class FieldIndex(Field field)
 {
     public Field Field { get; } = field;
@@ -20,21 +20,24 @@ internal abstract class FieldIndex(Field field)
     /// <summary>Null if the field has no ordered index.</summary>
     public virtual OrderedIndex? Order => null;
 
-    /// <summary>The values as they were written, where nothing else tells them.</summary>
+    /// <summary>The original text of values that cannot be recovered from the other index structures.</summary>
     public KeptTexts? Texts { get; protected init; }
 
     public abstract long Bytes { get; }
 
-    /// <summary>What a value has to be, for the message of a failure.</summary>
+    /// <summary>Describes a valid value, for use in the error message when indexing fails.</summary>
     public abstract string Expected { get; }
 
-    /// <summary>The document's values are about to be set.</summary>
+    /// <summary>Prefetches the document's entries into the CPU cache before they are updated.</summary>
     public virtual void Approach(int id) => Texts?.Lists.Approach(id);
 
-    /// <summary>Replaces the values of a document with these blobs; none removes them. After false the caller removes them.</summary>
+    /// <summary>
+    /// Replaces a document's values with the given length-prefixed values, or removes them if the span is empty.
+    /// Returns false if a value is invalid, and the caller must then remove the values.
+    /// </summary>
     public abstract bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake);
 
-    /// <summary>Describes a document for which the field holds no value to its ordered index.</summary>
+    /// <summary>Returns the ordered-index entry for a document that has no indexed value in this field.</summary>
     protected Extremes WithoutValue(int id) =>
         Extremes.Of(Unindexed.Contains(id) ? Oddities.Unindexed : Oddities.Missing);
 }

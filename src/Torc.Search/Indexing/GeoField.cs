@@ -5,7 +5,7 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Points, written <c>longitude,latitude</c>, as two columns.</summary>
+/// <summary>The index of a GEO field. It parses <c>longitude,latitude</c> points into two numeric columns.</summary>
 internal sealed class GeoField : FieldIndex
 {
     public GeoField(Field field, ulong seed)

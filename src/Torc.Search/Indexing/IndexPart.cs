@@ -7,10 +7,10 @@ using Torc.Search.Vectors;
 namespace Torc.Search.Indexing;
 
 /// <summary>
-/// The share of an index that one shard holds: in memory, and derived from the rows alone. It serves one thread at a time.
-/// A change counts at once, also for the runs that are under way.
+/// The part of a secondary index that covers one shard's rows, also called a local index. It is held in memory, is
+/// derived entirely from the rows, and is not thread-safe. Updates are visible immediately, even to running queries.
 /// </summary>
-/// <param name="seed">For its hash tables and graphs. No answer but that of HNSW depends on it.</param>
+/// <param name="seed">Seeds the hash tables and vector graphs. Only the results of HNSW searches depend on it.</param>
 public sealed class IndexPart(IndexDefinition definition, ulong seed)
 {
     /// <summary>A longer document is not indexed.</summary>
@@ -23,29 +23,32 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
 
     public IndexDefinition Definition => Contents.Definition;
 
-    /// <summary>Documents, expired ones included.</summary>
+    /// <summary>The number of documents, including expired ones.</summary>
     public int Count => Contents.Documents.Count;
 
-    /// <summary>The memory that the documents take. What they free is used again, and given back when the part is empty.</summary>
+    /// <summary>
+    /// The memory used by the documents. Freed memory is reused, and is only released when the index becomes empty.
+    /// </summary>
     public long Bytes => Contents.Bytes;
 
     /// <summary>Whether <see cref="Upkeep"/> has work.</summary>
     public bool NeedsUpkeep => Contents.Documents.HasDoomed || GraphWithWork() is not null;
 
-    /// <summary>Steps that paths into JSON have taken in all puts.</summary>
+    /// <summary>The total JSONPath work, in steps, of all calls to <see cref="Put"/>.</summary>
     public long PathSteps { get; private set; }
 
     internal PartContents Contents { get; private set; } = new(definition, seed);
 
-    /// <summary>Writes that could not be indexed since the part was made.</summary>
+    /// <summary>The number of writes that could not be indexed since this instance was created.</summary>
     internal long Failures { get; private set; }
 
     internal (string Reason, byte[] Key)? LastFailure { get; private set; }
 
     /// <summary>
-    /// Makes this the document of the key. False when the index's filter refuses it, a value does not fit its field, or its paths take too long: the key is then not in the part.
+    /// Adds or replaces the document of a key. Returns false, and removes the key from the index, if the index's filter
+    /// rejects the document, a value does not fit its field, or the JSONPaths exceed their work budget.
     /// </summary>
-    /// <param name="expiresAtMs">From then on no run sees it; 0: never.</param>
+    /// <param name="expiresAtMs">The time from which queries ignore the document, or 0 if it never expires.</param>
     public bool Put(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
     {
         if (document.Bytes.Length > DocumentBytesMax || key.Length > DocumentBytesMax)
@@ -67,7 +70,10 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         }
     }
 
-    /// <summary>For a row whose values are as they were; false when the key is not in the part.</summary>
+    /// <summary>
+    /// Updates the version and expiry time of a row whose values are unchanged. Returns false if the key is not
+    /// indexed.
+    /// </summary>
     public bool TryRestamp(ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs)
     {
         int id = Find(key);
@@ -93,7 +99,9 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         return true;
     }
 
-    /// <summary>No run sees its documents any more; <see cref="Upkeep"/> frees them.</summary>
+    /// <summary>
+    /// Hides a partition's documents from queries immediately. <see cref="Upkeep"/> frees them later.
+    /// </summary>
     public void RemovePartition(int partition)
     {
         if (Contents.Documents.Doom(partition))
@@ -106,7 +114,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         Contents = new PartContents(Definition, seed);
     }
 
-    /// <summary>Goes on under another definition of the index. True when every row has to be put again.</summary>
+    /// <summary>Switches to a new index definition. Returns true if all rows must be indexed again.</summary>
     public bool Redefine(IndexDefinition next)
     {
         if (!next.Extends(Definition))
@@ -120,8 +128,13 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         return hasMoreFields;
     }
 
-    /// <summary>Frees the documents of removed partitions, and links new vectors into their graph. Answers do not depend on it; their speed does.</summary>
-    /// <param name="work">As for a step of a run. The link of one vector is not cut short.</param>
+    /// <summary>
+    /// Frees the documents of removed partitions, and links new vectors into their graph. Queries are correct without
+    /// this maintenance, but slower.
+    /// </summary>
+    /// <param name="work">
+    /// The budget, in units of about 10 ns. Linking a vector is never interrupted, so it may exceed the budget.
+    /// </param>
     public void Upkeep(int work)
     {
         Check.That(work > 0);
@@ -168,7 +181,10 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
 
     private int Find(ReadOnlySpan<byte> key) => Contents.Documents.Keys.Find(key) is int id and >= 0 && !Contents.Documents.IsDoomed(id) ? id : -1;
 
-    /// <summary>A small part keeps its pages: one key that comes and goes would make them again each time.</summary>
+    /// <summary>
+    /// Releases the memory of an empty index. A small index keeps its pages, because repeatedly adding and removing one
+    /// key would otherwise reallocate them each time.
+    /// </summary>
     private void ClearIfEmptied()
     {
         if (Count == 0 && Contents.Documents.Keys.End > Paging.Size)

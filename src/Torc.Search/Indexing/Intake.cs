@@ -8,7 +8,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Takes the values of a field out of a document, and lends the fields the room to work on them, so that a write allocates nothing.</summary>
+/// <summary>
+/// Extracts field values from the document that is being indexed, and provides reusable scratch buffers to the field
+/// indexes so that a write does not allocate.
+/// </summary>
 internal sealed class Intake
 {
     private const int KeptBytesMax = 64 * 1024;
@@ -18,7 +21,7 @@ internal sealed class Intake
 
     public ByteWriter Scratch { get; } = new();
 
-    /// <summary>To be begun for each document.</summary>
+    /// <summary>The JSONPath budget. Call <see cref="PathWork.Begin"/> for each document.</summary>
     public PathWork Work { get; } = new();
 
     public List<int> Terms { get; } = [];
@@ -33,12 +36,13 @@ internal sealed class Intake
 
     public Stemmer Stemmer { get; } = new();
 
-    /// <summary>Of the document at hand.</summary>
+    /// <summary>The language of the current document.</summary>
     public Language Language { get; set; }
 
     /// <summary>
-    /// The values as blobs, each as a hash would hold it; none when the field is missing. An array of JSON is several values, and a null is none.
-    /// False when a value is of another type than the field.
+    /// Extracts a field's values as length-prefixed blobs, each in the form that a hash would store. A JSON array
+    /// yields several values, and a null or a missing field yields none. Returns false if a value has the wrong type
+    /// for the field.
     /// </summary>
     public bool TryRead(Document document, Field field, out ReadOnlySpan<byte> values)
     {
@@ -65,7 +69,8 @@ internal sealed class Intake
             var reader = new Utf8JsonReader(selected.ReadBlob(), LooseJson.Options);
             while (reader.Read())
             {
-                bool isFrame = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray || (reader.TokenType == JsonTokenType.StartArray && reader.CurrentDepth == 0);
+                bool isFrame = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray
+                    || (reader.TokenType == JsonTokenType.StartArray && reader.CurrentDepth == 0);
                 if (!isFrame && !TryWriteValue(ref reader, field))
                     return false;
             }

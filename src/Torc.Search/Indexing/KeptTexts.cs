@@ -4,7 +4,9 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Texts by document, each text kept once however many documents have it.</summary>
+/// <summary>
+/// The original text values of a field, by document ID. Equal values are stored once and reference-counted.
+/// </summary>
 internal sealed class KeptTexts(ulong seed)
 {
     private readonly Column<int> _uses = new();

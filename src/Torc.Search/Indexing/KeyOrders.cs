@@ -19,7 +19,9 @@ internal sealed class KeyOrders
 
     public OrderedIndex AsInteger { get; }
 
-    /// <summary>Reads a key that is an integer. Only one spelling counts, so that each value has one key.</summary>
+    /// <summary>
+    /// Parses an integer key. Only the canonical form is accepted, so that each integer maps to exactly one key.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out long whole) =>
         Utf8Parser.TryParse(text, out whole, out int used) && used == text.Length
         && text is [(byte)'0'] or [> (byte)'0', ..] or [(byte)'-', > (byte)'0', ..];

@@ -1,8 +1,8 @@
 namespace Torc.Search.Indexing;
 
 /// <summary>
-/// Brings towards the processor what writes of some keys will look at in their parts. One write waits for memory six times in a row;
-/// here each of those steps is taken for all keys together. Nothing but time depends on it.
+/// Prefetches into the CPU cache the index entries that a batch of writes will touch. A single write suffers six
+/// dependent cache misses, so each stage is issued for all keys together to overlap them. This affects only speed.
 /// </summary>
 public sealed class KeyPrefetcher
 {
@@ -11,7 +11,10 @@ public sealed class KeyPrefetcher
     private readonly (PartContents Contents, uint Hash, int Id)[] _keys = new (PartContents, uint, int)[KeysMax];
     private int _count;
 
-    /// <summary>The part must not change before <see cref="Finish"/>. Keys beyond a bound are passed over.</summary>
+    /// <summary>
+    /// Adds a key to the batch, unless the batch is full. The index must not change before <see cref="Finish"/> is
+    /// called.
+    /// </summary>
     public void Add(IndexPart part, ReadOnlySpan<byte> key)
     {
         if (_count < KeysMax && part.Count > 0)

@@ -13,7 +13,9 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
 
     private const int ExactDigitsMax = 15;
 
-    /// <summary>Has no pages as long as all values are small integers.</summary>
+    /// <summary>
+    /// Each document's scale (number of decimal places). No pages are allocated while all values are small integers.
+    /// </summary>
     private readonly Column<byte> _scales = new();
     private OrderedIndex? _order;
 

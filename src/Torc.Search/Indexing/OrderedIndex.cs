@@ -11,7 +11,9 @@ internal sealed class OrderedIndex(Func<int, Extremes> valueOf)
 
     public ExtremesTree Tree { get; } = new();
 
-    /// <summary>A number that sorts like the text. Texts that start with the same six bytes have the same.</summary>
+    /// <summary>
+    /// Returns a number that sorts like the text. Texts that share their first six bytes get the same number.
+    /// </summary>
     public static double CodeOf(ReadOnlySpan<byte> text)
     {
         long code = 0;
@@ -20,7 +22,7 @@ internal sealed class OrderedIndex(Func<int, Extremes> valueOf)
         return code;
     }
 
-    /// <summary>Must follow every write of the document's value.</summary>
+    /// <summary>Must be called after every write of the document's value.</summary>
     public void Update(int id) => Tree.Widen(id, valueOf(id));
 
     /// <summary>Makes the bounds of a block exact.</summary>

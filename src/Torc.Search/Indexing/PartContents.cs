@@ -6,7 +6,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>All that a part holds. A run keeps to the contents that it began with; <see cref="IndexPart.Clear"/> closes them and makes new ones.</summary>
+/// <summary>
+/// The documents and field indexes of one shard's local index. A running query keeps the instance that it started with,
+/// while <see cref="IndexPart.Clear"/> closes that instance and creates a new one.
+/// </summary>
 internal sealed class PartContents
 {
     private readonly List<FieldIndex> _fields = [];
@@ -32,7 +35,7 @@ internal sealed class PartContents
     /// <summary>Null unless CREATE TABLE made the index.</summary>
     public KeyOrders? KeyOrders { get; }
 
-    /// <summary>Grows with every change of a document's values.</summary>
+    /// <summary>A counter that is incremented whenever a document is updated or removed.</summary>
     public long Changes { get; private set; }
 
     public bool IsClosed { get; set; }
@@ -51,14 +54,17 @@ internal sealed class PartContents
         }
     }
 
-    /// <summary>The words of a document, each times the weight of its field.</summary>
+    /// <summary>The document's length for scoring: its word count, weighted by field.</summary>
     public int Length(int id) => _lengths[id];
 
     public double Score(int id) => Definition.ScorePath is null ? Definition.Score : _scores[id];
 
     public Language LanguageOf(int id) => Definition.LanguagePath is null ? Definition.Language : _languages[id];
 
-    /// <summary>True if it got values after <see cref="Changes"/> was this; once in four billion changes also if it did not.</summary>
+    /// <summary>
+    /// Whether the document was updated after <see cref="Changes"/> had the value <paramref name="since"/>. Documents
+    /// store only 32 bits of the counter, so a false positive is possible once in four billion updates.
+    /// </summary>
     public bool HasChanged(int id, long since) => Changes != since && Documents.Change(id) - (uint)since - 1 < Changes - since;
 
     public void Extend(IndexDefinition definition)
@@ -84,7 +90,10 @@ internal sealed class PartContents
         }
     }
 
-    /// <summary>Gives the document these values. Returns the field that could not take its own, if any; the caller then removes the document.</summary>
+    /// <summary>
+    /// Indexes all fields of a document. Returns null on success, or the field that rejected its value, in which case
+    /// the caller must remove the document.
+    /// </summary>
     public FieldIndex? Set(int id, Document document, Intake intake)
     {
         Documents.Change(id) = (uint)++Changes;
@@ -156,7 +165,8 @@ internal sealed class PartContents
             intake.Scratch.Clear();
             document.TryWrite(Definition.LanguagePath, 2, intake.Work, intake.Scratch);
             ReadOnlySpan<byte> name = intake.Scratch.Written;
-            if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z') && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
+            if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z')
+                && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
                 intake.Language = named;
             _languages.At(id) = intake.Language;
         }

@@ -3,7 +3,7 @@ using Torc.Base;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Some of the partitions of a cluster.</summary>
+/// <summary>A set of partition numbers, stored as a bitmap.</summary>
 public sealed class PartitionSet
 {
     public const int PartitionsMax = 16_384;

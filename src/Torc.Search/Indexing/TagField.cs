@@ -5,7 +5,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Tags. The text of a document is kept apart only where it is not just its tags: with capitals, spaces around, or separators.</summary>
+/// <summary>
+/// The index of a TAG field. A value's original text is stored separately only if it differs from its normalized tag,
+/// because of upper-case letters, surrounding spaces or separators.
+/// </summary>
 internal sealed class TagField : TermField
 {
     public TagField(Field field, ulong seed)
@@ -45,7 +48,10 @@ internal sealed class TagField : TermField
         return fits;
     }
 
-    /// <summary>SQL reads several values as the text of their array, which only the row has.</summary>
+    /// <summary>
+    /// Returns a document's ordered-index entry. A document with several values counts as unindexed, because SQL reads
+    /// them as the text of their JSON array, which only the stored row has.
+    /// </summary>
     private Extremes ExtremesOf(int id) => Texts!.Lists[id] switch
     {
         [int text] => Extremes.Of(OrderedIndex.CodeOf(Texts.Names[text])),
@@ -54,7 +60,9 @@ internal sealed class TagField : TermField
         _ => Extremes.Of(Oddities.Unindexed),
     };
 
-    /// <summary>True if the tag is its text.</summary>
+    /// <summary>
+    /// Normalizes and adds one tag. Returns true if the tag was added and is identical to the original text.
+    /// </summary>
     private bool Add(ReadOnlySpan<byte> text, Intake intake)
     {
         ReadOnlySpan<byte> tag = text.Trim(Spaces);

@@ -5,15 +5,16 @@ using Torc.Search.Tables;
 namespace Torc.Search.Indexing;
 
 /// <summary>
-/// A field of terms, tags or words: the documents of each term, and the terms of each document in their order.
-/// The second tells what to take out when a document changes, and is all that phrases and scores need.
+/// The index of a field that consists of terms (tags or words). <see cref="Postings"/> is the inverted index from terms
+/// to documents. <see cref="Lists"/> is the forward index, with each document's terms in order. It identifies the
+/// postings to remove when a document changes, and is also used for phrase matching and scoring.
 /// </summary>
 internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
 {
-    /// <summary>Bounds what one write can cost.</summary>
+    /// <summary>The maximum number of terms per document in this field, which bounds the cost of a write.</summary>
     public const int TermsMax = 100_000;
 
-    /// <summary>Stands in a document's terms between two of its values.</summary>
+    /// <summary>Separates two values of a multi-valued field in a document's term list.</summary>
     public const int Gap = -1;
 
     public NameTable Terms { get; } = new(seed);
@@ -30,21 +31,26 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
         Lists.Approach(id);
     }
 
-    /// <summary>After <see cref="Approach"/>: the set that a document of one term would leave.</summary>
+    /// <summary>
+    /// The prefetch stage after <see cref="Approach"/>. If the document has a single term, prefetches the header of
+    /// that term's posting list, from which an update would remove the document.
+    /// </summary>
     public void ApproachSet(int id)
     {
         if (Lists.Only(id) is int term and >= 0)
             Postings.Approach(term);
     }
 
-    /// <summary>After <see cref="ApproachSet"/>.</summary>
+    /// <summary>
+    /// The prefetch stage after <see cref="ApproachSet"/>, which loads the entries of the posting list.
+    /// </summary>
     public void ApproachMembers(int id)
     {
         if (Lists.Only(id) is int term and >= 0)
             Postings.ApproachMembers(term, id);
     }
 
-    /// <summary>Makes the terms in the intake those of the document.</summary>
+    /// <summary>Replaces the document's terms with those collected in <paramref name="intake"/>.</summary>
     protected void Replace(int id, Intake intake)
     {
         ReadOnlySpan<int> terms = CollectionsMarshal.AsSpan(intake.Terms), old = Lists[id];
@@ -64,7 +70,7 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
         Lists.Set(id, terms);
     }
 
-    /// <summary>The term is about to go, with its last document.</summary>
+    /// <summary>Called just before a term is removed because no document contains it anymore.</summary>
     protected virtual void Forget(int term)
     {
     }

@@ -6,12 +6,13 @@ using Torc.Search.Words;
 namespace Torc.Search.Indexing;
 
 /// <summary>
-/// Words. Stems and sounds have no documents of their own: each is a <i>root</i> that names its words, worked out once when a word first comes.
-/// So a write stems only new words, and a query is a union of the words of its root.
+/// The index of a TEXT field. Stems and phonetic codes, together called <i>roots</i>, have no posting lists. Instead,
+/// each root lists the words that share it, and is computed when a word is first indexed. A write therefore stems only
+/// new words, and a query searches for the union of a root's words.
 /// </summary>
 internal sealed class TextField : TermField
 {
-    /// <summary>The kind of root that is a sound. The others are languages.</summary>
+    /// <summary>The root kind of a phonetic code. Every other kind is the language of a stem.</summary>
     public const byte SoundKind = 31;
 
     private readonly WordSet _stopWords;
@@ -20,7 +21,7 @@ internal sealed class TextField : TermField
     private readonly NumberSets _termsOfRoot = new();
     private readonly NumberLists _rootsOfTerm = new();
 
-    /// <summary>For each term a bit for each kind of root that was worked out.</summary>
+    /// <summary>For each term, a bit mask of the root kinds that have been computed.</summary>
     private readonly Column<uint> _kinds = new();
     private long _rootsMade;
 
@@ -37,10 +38,12 @@ internal sealed class TextField : TermField
 
     public override string Expected => $"a string of at most {TermsMax} words";
 
-    /// <summary>Grows whenever a term or a root comes or goes.</summary>
+    /// <summary>Increases whenever a term or a root is added or removed.</summary>
     public long Epoch => Terms.Epoch + _rootsMade;
 
-    /// <summary>Adds the words that have this root. A word that is its own stem has none.</summary>
+    /// <summary>
+    /// Appends the words that have this root. A word that equals its own stem is not listed under that stem.
+    /// </summary>
     public void AddTermsOf(byte kind, ReadOnlySpan<byte> root, List<int> to)
     {
         int found = _roots.Find([kind, .. root]);

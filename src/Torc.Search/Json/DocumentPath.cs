@@ -4,8 +4,9 @@ using System.Text.Unicode;
 namespace Torc.Search.Json;
 
 /// <summary>
-/// A path as a client wrote it. One that begins with <c>$</c> is a JSONPath, and a command answers for each value that it finds. Any other is a legacy path:
-/// the same without the <c>$</c>, with one answer.
+/// A parsed path argument of a JSON command. A path that begins with <c>$</c> is a JSONPath, for which commands return
+/// one result per match. Any other path is a RedisJSON legacy path, which has the same syntax without the <c>$</c> and
+/// returns a single result.
 /// </summary>
 public sealed class DocumentPath
 {
@@ -22,14 +23,14 @@ public sealed class DocumentPath
         NeedsLevel7 = needsLevel7;
     }
 
-    /// <summary>What a command without a path goes by.</summary>
+    /// <summary>The default for a command that is given no path.</summary>
     public static DocumentPath LegacyRoot { get; } = new(".");
 
     private static DocumentPath Root { get; } = new("$");
 
     public string Written { get; }
 
-    /// <summary>As a JSONPath.</summary>
+    /// <summary>The path normalized to JSONPath syntax.</summary>
     public string Text { get; }
 
     public bool IsLegacy { get; }
@@ -69,7 +70,7 @@ public sealed class DocumentPath
 
     public List<int> Find(JsonTree tree) => PathStep.Follow(Steps, tree, JsonTree.Root);
 
-    /// <summary>The one value that a legacy path reads.</summary>
+    /// <summary>Returns the first match, which is the result of a legacy path. Throws if there is no match.</summary>
     public int FindFirst(JsonTree tree) => Find(tree) is [int first, ..] ? first : throw Missing(Text);
 
     public static JsonRefusalException Missing(string path, string? or = null) => new($"ERR Path '{path}' does not exist{(or is null ? "" : " or " + or)}");

@@ -37,7 +37,10 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
     private static FilterTerm CacheIfConstant(FilterTerm term) =>
         term.DependsOnCurrent ? term : new FilterTerm.Cached(term);
 
-    /// <summary>RFC 9535 compares no lists of selectors, and RedisJSON only lists of names or of indices.</summary>
+    /// <summary>
+    /// Detects a selector list that cannot be compared. RFC 9535 allows no such lists in a comparison, and RedisJSON
+    /// allows only lists that are all names or all indices.
+    /// </summary>
     private static bool HasMixedSelectors(FilterTerm term) => Array.Exists(term.Steps ?? [], static step =>
         step.Selectors.Length > 1
         && !Array.TrueForAll(step.Selectors, static selector => selector is Selector.Member)

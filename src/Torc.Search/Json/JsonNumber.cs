@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Search.Json;
 
-/// <summary>A number as RedisJSON keeps it: an integer of 64 bits, or else a double, whose text always has a point or an exponent.</summary>
+/// <summary>
+/// A number as RedisJSON represents it: a 64-bit integer, or a double, whose text always has a decimal point or an
+/// exponent.
+/// </summary>
 /// <param name="Integer">Null for a double.</param>
 /// <param name="Real">The value, or the double that is nearest to it.</param>
 public readonly record struct JsonNumber(long? Integer, double Real)
@@ -15,13 +18,17 @@ public readonly record struct JsonNumber(long? Integer, double Real)
     private const int TextBytesMax = 32, SureDigits = 18;
 
     public static JsonNumber Of(ReadOnlySpan<byte> compact) =>
-        long.TryParse(compact, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long integer) ? new(integer, integer) : new(null, double.Parse(compact, CultureInfo.InvariantCulture));
+        long.TryParse(compact, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long integer)
+            ? new(integer, integer)
+            : new(null, double.Parse(compact, CultureInfo.InvariantCulture));
 
-    /// <summary>Appends the one spelling of a number that is valid JSON.</summary>
+    /// <summary>Appends the canonical form of a valid JSON number.</summary>
     public static void Compact(ReadOnlySpan<byte> sent, ByteWriter to)
     {
         bool isInteger = !sent.ContainsAny(".eE"u8) && !sent.SequenceEqual("-0"u8);
-        if (isInteger && (sent.Length <= SureDigits || long.TryParse(sent, CultureInfo.InvariantCulture, out _) || ulong.TryParse(sent, CultureInfo.InvariantCulture, out _)))
+        if (isInteger && (sent.Length <= SureDigits
+            || long.TryParse(sent, CultureInfo.InvariantCulture, out _)
+            || ulong.TryParse(sent, CultureInfo.InvariantCulture, out _)))
         {
             to.Write(sent);
             return;
@@ -30,13 +37,19 @@ public readonly record struct JsonNumber(long? Integer, double Real)
         WriteReal(double.IsFinite(real) ? real : throw new JsonRefusalException("ERR invalid JSON: number out of range"), to);
     }
 
-    public static int Compare(JsonNumber left, JsonNumber right) => left.Integer is { } first && right.Integer is { } second ? first.CompareTo(second) : left.Real.CompareTo(right.Real);
+    public static int Compare(JsonNumber left, JsonNumber right) =>
+        left.Integer is { } first && right.Integer is { } second
+        ? first.CompareTo(second)
+        : left.Real.CompareTo(right.Real);
 
     public JsonNumber Plus(JsonNumber other) => Result((Int128?)Integer + other.Integer, Real + other.Real);
 
     public JsonNumber Times(JsonNumber other) => Result((Int128?)Integer * other.Integer, Real * other.Real);
 
-    /// <summary>Of two integers the power is one, unless it is a fraction. Where it fits 64 bits, and the base is not -1, 0 or 1, the exponent is below 64.</summary>
+    /// <summary>
+    /// Returns an integer if the base is an integer and the exponent is a non-negative integer. The loop is capped,
+    /// preserving parity, because an exponent of 64 or more overflows for every base except -1, 0 and 1.
+    /// </summary>
     public JsonNumber ToThePowerOf(JsonNumber other)
     {
         if (Integer is not { } factor || other.Integer is not (>= 0 and long exponent))
@@ -72,7 +85,9 @@ public readonly record struct JsonNumber(long? Integer, double Real)
         return double.IsFinite(real) ? new(null, real) : throw new JsonRefusalException("ERR result is not a number");
     }
 
-    /// <summary>The shortest digits that read back as this double: 0.25, 100.0, 1e21, 1.5e-7.</summary>
+    /// <summary>
+    /// Writes the shortest decimal form that round-trips to this double, such as 0.25, 100.0, 1e21 or 1.5e-7.
+    /// </summary>
     private static void WriteReal(double real, ByteWriter to)
     {
         Span<byte> text = stackalloc byte[TextBytesMax];

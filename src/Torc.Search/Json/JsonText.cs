@@ -18,12 +18,14 @@ public enum JsonType
 }
 
 /// <summary>
-/// The compact text that rows hold and that RedisJSON answers: no spaces, no name twice in an object, one spelling of each number, and only the escapes that must be.
-/// So equal strings are equal bytes, and any part of a document is a reply as it stands.
+/// The compact, canonical JSON text that Torc stores and RedisJSON returns. It has no white space, no duplicate member
+/// names, one form for each number, and only mandatory escapes. Equal strings therefore have equal bytes, and any value
+/// in a document can be copied into a reply unchanged.
 /// </summary>
 public static class JsonText
 {
-    private static readonly SearchValues<byte> Escaped = SearchValues.Create([.. Enumerable.Range(0, ' ').Select(static control => (byte)control), (byte)'"', (byte)'\\']);
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create(
+        [.. Enumerable.Range(0, ' ').Select(static control => (byte)control), (byte)'"', (byte)'\\']);
 
     public static JsonType TypeOf(ReadOnlySpan<byte> value) => value[0] switch
     {
@@ -35,7 +37,7 @@ public static class JsonText
         _ => JsonType.Number,
     };
 
-    /// <summary>As JSON.TYPE has it.</summary>
+    /// <summary>Returns the type name that JSON.TYPE reports.</summary>
     public static string NameOfType(ReadOnlySpan<byte> value) => TypeOf(value) switch
     {
         JsonType.Object => "object",
@@ -46,8 +48,8 @@ public static class JsonText
         _ => value.ContainsAny(".e"u8) ? "number" : "integer",
     };
 
-    /// <summary>Appends the compact text of what a client sent, and returns how deep it is nested.</summary>
-    /// <exception cref="JsonRefusalException">It is no JSON, or over a limit.</exception>
+    /// <summary>Appends the compact form of a client's JSON text, and returns its nesting depth.</summary>
+    /// <exception cref="JsonRefusalException">The input is not valid JSON, or exceeds a limit.</exception>
     public static int Compact(ReadOnlySpan<byte> sent, ByteWriter to)
     {
         if (!Utf8.IsValid(sent))
@@ -60,7 +62,9 @@ public static class JsonText
         }
         catch (JsonException mistake)
         {
-            throw new JsonRefusalException($"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
+            throw new JsonRefusalException(
+                $"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: "
+                + $"expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
         }
         if (mayRepeatNames)
         {
@@ -95,7 +99,7 @@ public static class JsonText
         return quoted.Written.ToArray();
     }
 
-    /// <summary>The bytes that a compact string stands for.</summary>
+    /// <summary>Returns the contents of a compact JSON string, without quotes or escapes.</summary>
     public static ReadOnlySpan<byte> Unquote(ReadOnlySpan<byte> quoted)
     {
         if (!quoted.Contains((byte)'\\'))
@@ -106,7 +110,7 @@ public static class JsonText
         return text.AsSpan(0, reader.CopyString(text));
     }
 
-    /// <summary>A comma, unless an array or an object has just begun.</summary>
+    /// <summary>Appends a comma, unless an array or an object has just been opened.</summary>
     public static void Separate(ByteWriter to)
     {
         if (to.Written[^1] is not ((byte)'[' or (byte)'{'))
@@ -117,7 +121,7 @@ public static class JsonText
     {
         var reader = new Utf8JsonReader(sent, new JsonReaderOptions { MaxDepth = JsonLimits.DepthMax + 1 });
         Span<int> firstNames = stackalloc int[JsonLimits.DepthMax];
-        List<ulong> names = []; // hashes, of the objects that are open
+        List<ulong> names = []; // Hashes of the member names in all objects that are still open.
         (int start, int depth, bool mayRepeat, bool isAfterName) = (to.Length, 0, false, false);
         while (reader.Read())
         {
@@ -191,7 +195,9 @@ public static class JsonText
         return false;
     }
 
-    /// <summary>A name keeps its first place and its last value.</summary>
+    /// <summary>
+    /// Writes a value without duplicate member names. A duplicated name keeps its first position and its last value.
+    /// </summary>
     private static void WriteWithoutRepeats(JsonTree tree, int value, ByteWriter to)
     {
         ReadOnlySpan<byte> text = tree.Text(value);

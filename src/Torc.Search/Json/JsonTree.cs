@@ -4,8 +4,9 @@ using System.Text;
 namespace Torc.Search.Json;
 
 /// <summary>
-/// Where the values of a compact text (<see cref="JsonText"/>) lie. A value is a number: its place in the order of the text. So all that is inside a value follows it, up to
-/// <see cref="Behind"/>. It is made for one command in one pass, and has no object for a value.
+/// An index of the values in compact JSON text (see <see cref="JsonText"/>), built in one pass for one command. Values
+/// are identified by their preorder number instead of by objects, so a value's descendants have the numbers that follow
+/// it, up to but excluding <see cref="Behind"/>.
 /// </summary>
 public sealed class JsonTree : IDisposable
 {
@@ -18,7 +19,7 @@ public sealed class JsonTree : IDisposable
     {
         _text = ArrayPool<byte>.Shared.Rent(compact.Length + 1);
         compact.CopyTo(_text);
-        _text[compact.Length] = (byte)','; // ends a number at the root
+        _text[compact.Length] = (byte)','; // A sentinel that terminates a top-level number or literal.
         Limits = limits;
         Read(0, 0, 0);
         limits.AllowFor(Count);
@@ -30,14 +31,14 @@ public sealed class JsonTree : IDisposable
 
     public int Count { get; private set; }
 
-    /// <summary>Arrays and objects around the innermost value.</summary>
+    /// <summary>The maximum nesting depth of arrays and objects.</summary>
     public int Depth { get; private set; }
 
     public ReadOnlySpan<byte> Text(int value) => _text.AsSpan(_places[value].Start.._places[value].End);
 
     public JsonType TypeOf(int value) => JsonText.TypeOf(Text(value));
 
-    /// <summary>The bytes that a string stands for.</summary>
+    /// <summary>Returns the contents of a string value, without quotes or escapes.</summary>
     public ReadOnlySpan<byte> StringOf(int value)
     {
         Limits.SpendOn(Text(value));
@@ -47,13 +48,13 @@ public sealed class JsonTree : IDisposable
     /// <summary>The quoted name and the colon in front of a member; empty for other values.</summary>
     public ReadOnlySpan<byte> Label(int value) => _text.AsSpan(_places[value].Label.._places[value].Start);
 
-    /// <summary>Of a member, with its quotes.</summary>
+    /// <summary>Returns the name of an object member, including its quotes.</summary>
     public ReadOnlySpan<byte> Name(int member) => Label(member)[..^1];
 
-    /// <summary>The first value that is neither this one nor inside it.</summary>
+    /// <summary>Returns the number of the first value after this value and all its descendants.</summary>
     public int Behind(int value) => _places[value].Behind;
 
-    /// <summary>Members or elements; other values have none.</summary>
+    /// <summary>Enumerates the members of an object or the elements of an array. A scalar has no children.</summary>
     public ChildEnumerator Children(int value) => new(this, value);
 
     public int CountChildren(int value)
@@ -72,7 +73,7 @@ public sealed class JsonTree : IDisposable
         return children;
     }
 
-    /// <summary>The member of this quoted name, or <see cref="None"/>.</summary>
+    /// <summary>Returns the object's member with this quoted name, or <see cref="None"/>.</summary>
     public int Member(int value, ReadOnlySpan<byte> name)
     {
         if (TypeOf(value) != JsonType.Object)
@@ -85,7 +86,9 @@ public sealed class JsonTree : IDisposable
         return None;
     }
 
-    /// <summary>For many look-ups, by <see cref="KeyOf"/>.</summary>
+    /// <summary>
+    /// Builds a dictionary of an object's members for repeated lookups, keyed by <see cref="KeyOf"/>.
+    /// </summary>
     public OrderedDictionary<string, int> MembersByName(int value)
     {
         var members = new OrderedDictionary<string, int>(StringComparer.Ordinal);
@@ -100,13 +103,14 @@ public sealed class JsonTree : IDisposable
         return Encoding.Latin1.GetString(Name(member));
     }
 
-    /// <summary>The order of members does not count. 1 is not 1.0.</summary>
+    /// <summary>Tests deep equality. Member order is ignored, and 1 differs from 1.0.</summary>
     public bool IsEqual(int value, JsonTree others, int other)
     {
         JsonType type = TypeOf(value);
         if (AreSame(Text(value), others.Text(other)))
             return true;
-        if (type < JsonType.Array || type != others.TypeOf(other) || Text(value).Length != others.Text(other).Length || CountChildren(value) != others.CountChildren(other))
+        if (type < JsonType.Array || type != others.TypeOf(other) || Text(value).Length != others.Text(other).Length
+            || CountChildren(value) != others.CountChildren(other))
             return false;
         int next = other + 1;
         foreach (int child in Children(value))
@@ -133,7 +137,7 @@ public sealed class JsonTree : IDisposable
         return left.SequenceEqual(right);
     }
 
-    /// <summary>Notes a value and all inside it, and returns where it ends.</summary>
+    /// <summary>Records a value and its descendants, and returns the offset at which its text ends.</summary>
     private int Read(int label, int start, int depth)
     {
         int value = Count++, at = start + 1;
@@ -183,7 +187,7 @@ public sealed class JsonTree : IDisposable
 
     private readonly record struct Place(int Label, int Start, int End, int Behind);
 
-    /// <summary>Each child is a step of the command's work.</summary>
+    /// <summary>Enumerates children, and charges one step of the command's work budget for each.</summary>
     public struct ChildEnumerator(JsonTree tree, int parent)
     {
         private int _next = parent + 1;

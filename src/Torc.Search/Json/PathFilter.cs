@@ -145,7 +145,9 @@ public abstract class PathFilter
         }
     }
 
-    /// <summary>The condition that a path's <see cref="DocumentPath.Refusal"/> is about.</summary>
+    /// <summary>
+    /// Replaces a condition that cannot be evaluated, and throws its error (see <see cref="DocumentPath.Refusal"/>).
+    /// </summary>
     internal sealed class Refused(string error) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value) => throw new JsonRefusalException(error);

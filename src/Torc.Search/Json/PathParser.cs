@@ -21,7 +21,7 @@ internal sealed class PathParser
     }
 
     /// <param name="text">Begins with <c>$</c>.</param>
-    /// <param name="added">The number of characters in front that the client did not write.</param>
+    /// <param name="added">The length of the prefix that was added to turn a legacy path into a JSONPath.</param>
     /// <param name="refusal">See <see cref="DocumentPath.Refusal"/>.</param>
     /// <param name="needsLevel7">See <see cref="DocumentPath.NeedsLevel7"/>.</param>
     public static PathStep[] Parse(string text, int added, out string? refusal, out bool needsLevel7)

@@ -6,7 +6,7 @@ namespace Torc.Search.Json;
 
 /// <summary>A position in the text of a path, which <see cref="PathParser"/> and its filters share.</summary>
 /// <param name="text">Begins with <c>$</c>.</param>
-/// <param name="added">The number of characters in front that the client did not write.</param>
+/// <param name="added">The length of the prefix that was added to a legacy path, which error messages omit.</param>
 internal sealed class PathScanner(string text, int added)
 {
     public const string WhiteSpace = " \t\n\r";

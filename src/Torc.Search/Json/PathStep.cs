@@ -1,9 +1,12 @@
 namespace Torc.Search.Json;
 
-/// <summary>One step of a path: what its selectors choose among the children of a value. After <c>..</c> also among those of all values inside it.</summary>
+/// <summary>
+/// One segment of a JSONPath, whose selectors choose among the children of a value. After <c>..</c>, they also apply to
+/// all descendants of the value.
+/// </summary>
 public sealed record PathStep(Selector[] Selectors, bool Descends = false)
 {
-    /// <summary>It chooses one child at most.</summary>
+    /// <summary>Whether the step selects at most one child.</summary>
     public bool IsStatic => this is { Descends: false, Selectors: [Selector.Member or Selector.Element] };
 
     public static List<int> Follow(ReadOnlySpan<PathStep> steps, JsonTree tree, int from)
@@ -38,7 +41,7 @@ public abstract record Selector
     /// <summary>Adds the chosen children of a value.</summary>
     public abstract void Select(JsonTree tree, int value, List<int> found);
 
-    /// <param name="Name">With its quotes, as a document has it.</param>
+    /// <param name="Name">The member name in quotes, as it appears in compact JSON text.</param>
     public sealed record Member(byte[] Name) : Selector
     {
         public override void Select(JsonTree tree, int value, List<int> found)
@@ -48,7 +51,7 @@ public abstract record Selector
         }
     }
 
-    /// <param name="Index">Negative: from the end.</param>
+    /// <param name="Index">A negative index counts from the end of the array.</param>
     public sealed record Element(int Index) : Selector
     {
         public override void Select(JsonTree tree, int value, List<int> found)
@@ -67,7 +70,7 @@ public abstract record Selector
         }
     }
 
-    /// <summary>RFC 9535, section 2.3.4.</summary>
+    /// <summary>An array slice, as defined in RFC 9535, section 2.3.4.</summary>
     public sealed record Slice(int? Start, int? End, int Stride) : Selector
     {
         public override void Select(JsonTree tree, int value, List<int> found)

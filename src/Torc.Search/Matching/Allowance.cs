@@ -3,32 +3,42 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Matching;
 
-/// <summary>The work that is left to a step, and the memory that is left to its run.</summary>
+/// <summary>
+/// Tracks the work and memory of a query on one shard. The query runs in short steps, each with its own work budget,
+/// and tests one window (a range of document IDs) at a time. The memory limit applies to the whole query.
+/// </summary>
 internal sealed class Allowance(long bytesMax)
 {
-    /// <summary>What has begun goes on until the step has done so many times its work.</summary>
+    /// <summary>
+    /// Work that has already started may exceed the step's budget by this multiple before it is cut off.
+    /// </summary>
     private const int OverdraftSteps = 8;
 
     private long _bytes;
     private long _overdraft;
     private int _first;
 
-    /// <summary>One is about 10 ns.</summary>
+    /// <summary>The work remaining in this step, in units of about 10 ns.</summary>
     public long Work { get; set; }
 
     public bool IsSpent => Work <= 0;
 
     public bool IsOverdrawn => Work < -_overdraft;
 
-    /// <summary>The documents of the window from this one on were not decided, whatever their bits say.</summary>
+    /// <summary>The first deferred document ID. The window's bits from this ID on are meaningless.</summary>
     public int Undecided { get; private set; }
 
     public void BeginStep(int work) => (Work, _overdraft) = (work, (long)work * OverdraftSteps);
 
-    /// <param name="first">This document is decided whatever it takes.</param>
+    /// <param name="first">
+    /// The window's first document, which is never deferred, so that the query always makes progress.
+    /// </param>
     public void BeginWindow(int first) => (_first, Undecided) = (first, Paging.End);
 
-    /// <summary>Asked before much work on one document. True: leave it and those after it as they are; they come again.</summary>
+    /// <summary>
+    /// Call this before expensive work on a document. Returns true if the caller should skip this document and all
+    /// later ones, which a later step tests again.
+    /// </summary>
     public bool Defers(int id)
     {
         if (id > _first && IsOverdrawn)
@@ -36,7 +46,7 @@ internal sealed class Allowance(long bytesMax)
         return id >= Undecided;
     }
 
-    /// <exception cref="SearchException">The run holds too much.</exception>
+    /// <exception cref="SearchException">The query exceeds its memory limit.</exception>
     public void Hold(long bytes)
     {
         if ((_bytes += bytes) > bytesMax)

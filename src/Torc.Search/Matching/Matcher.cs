@@ -3,20 +3,26 @@ using Torc.Search.Tables;
 namespace Torc.Search.Matching;
 
 /// <summary>
-/// A clause at work on one part. It keeps no place in any list of the part, so the part may change between two steps in any way.
+/// Evaluates one query clause on a shard's local index, one window (a bitmap of document IDs) at a time. A matcher
+/// holds no cursor into the index, so the index may change freely between the steps in which a query runs.
 /// </summary>
 internal abstract class Matcher
 {
-    /// <summary>About how many documents it matches: the most selective goes first.</summary>
+    /// <summary>The estimated number of matches, used to evaluate the most selective clause first.</summary>
     public virtual long Estimate => int.MaxValue;
 
-    /// <summary>It reads much of each document, so that windows have to be small.</summary>
+    /// <summary>Whether testing a document is expensive, so that windows must be small.</summary>
     public virtual bool IsHeavy => false;
 
-    /// <summary>What has to be done once before it can match; false when the step ran out first.</summary>
+    /// <summary>
+    /// Does the one-time setup. Returns false if the step's work budget ran out, and must then be called again.
+    /// </summary>
     public virtual bool Prepare() => true;
 
-    /// <summary>No document from <paramref name="from"/> up to the one returned matches. That one need not.</summary>
+    /// <summary>
+    /// Returns the first candidate ID at or after <paramref name="from"/>. None of the skipped documents match, but the
+    /// candidate may not match either.
+    /// </summary>
     public virtual int Next(int from) => from;
 
     /// <summary>Removes the documents that do not match.</summary>
@@ -81,7 +87,9 @@ internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : Par
 /// <param name="tracksBranches">Evaluates every branch and remembers its matches, for <see cref="Proximity"/>.</param>
 internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tracksBranches) : ParentMatcher(children)
 {
-    /// <summary>For each branch, its matches in the last window. A heavy plan has windows of one word.</summary>
+    /// <summary>
+    /// Each branch's matches in the last window. 64 bits suffice, because a heavy matcher limits windows to that size.
+    /// </summary>
     private readonly ulong[]? _matched = tracksBranches ? new ulong[children.Length] : null;
 
     private long? _estimate;
@@ -115,7 +123,9 @@ internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tr
         window.Remove(unmatched);
     }
 
-    /// <summary>For a document of the last window. Always true unless the branches are tracked.</summary>
+    /// <summary>
+    /// Whether a branch matched a document of the last window. Always true unless branches are tracked.
+    /// </summary>
     public bool MayHaveMatched(int branch, int id) => _matched is null || (_matched[branch] & (1UL << id)) != 0;
 }
 
@@ -129,7 +139,7 @@ internal sealed class NotMatcher(Matcher child) : ParentMatcher([child])
     }
 }
 
-/// <summary>Its child is prepared for the score alone.</summary>
+/// <summary>Matches every document. The child clause is prepared only because it contributes to the score.</summary>
 internal sealed class OptionalMatcher(Matcher child) : ParentMatcher([child])
 {
     public override void Keep(Window window)

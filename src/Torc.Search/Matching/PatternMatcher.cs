@@ -5,12 +5,13 @@ using Torc.Search.Words;
 namespace Torc.Search.Matching;
 
 /// <summary>
-/// The terms that fit a pattern, however many. It first goes through all terms of its fields, in steps, and marks the documents of those that fit.
-/// A document that has changed since is judged by its own terms.
+/// Matches documents with any term that matches a prefix, suffix, infix, wildcard or fuzzy pattern, with no limit on
+/// the number of terms. <see cref="Prepare"/> incrementally scans all terms of the fields and marks the documents of
+/// the matching ones. A document that is updated later is rechecked against its current terms.
 /// </summary>
 internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, PartContents contents, Allowance allowance) : TermsMatcher(fields, allowance)
 {
-    /// <summary>The least that a set of bits takes.</summary>
+    /// <summary>The minimum memory use of a non-empty bit set.</summary>
     private const int PageBytes = Paging.Size * 8;
 
     private readonly Bits _documents = new();
@@ -75,7 +76,7 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
         return field.Terms.Has(term) && pattern.Matches(text);
     }
 
-    /// <summary>False when the term has no more documents.</summary>
+    /// <summary>Marks the next block of the current term's documents. Returns false if none are left.</summary>
     private bool MarkMore(TermField field)
     {
         ReadOnlySpan<int> ids = field.Postings.From(_term, _from);

@@ -4,7 +4,7 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Matching;
 
-/// <summary>The matchers of a query for one run.</summary>
+/// <summary>The tree of matchers for one execution of a query on a shard's local index.</summary>
 internal sealed class Plan
 {
     private const int LightMatchersMax = 64;
@@ -24,10 +24,13 @@ internal sealed class Plan
 
     public Matcher Root { get; }
 
-    /// <summary>In the order of <see cref="Query.Scored"/>.</summary>
+    /// <summary>The matchers that contribute to the score, in the order of <see cref="Query.Scored"/>.</summary>
     public IReadOnlyList<TermsMatcher> Scored => _scored;
 
-    /// <summary>How many words of bits a window may have, for its work to be bounded.</summary>
+    /// <summary>
+    /// The maximum size, in 64-bit words, of the bitmap of documents that are tested together. Expensive plans get a
+    /// small window, which bounds the work between two pauses.
+    /// </summary>
     public int WindowWords => _isHeavy || _scanners > LightMatchersMax ? 1 : Paging.Words;
 
     /// <param name="isPlaced">An enclosing intersection checks the positions of the clause's words.</param>

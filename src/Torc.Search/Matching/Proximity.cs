@@ -22,7 +22,7 @@ internal sealed class Proximity
     private readonly PartContents _contents;
     private readonly Allowance _allowance;
 
-    /// <summary>The words that are sought in each field, by the field's number.</summary>
+    /// <summary>The query words to look for in each field, by field number.</summary>
     private readonly SortedList<int, List<Sought>> _sought = [];
 
     private readonly List<TermsMatcher> _words = [];
@@ -30,7 +30,7 @@ internal sealed class Proximity
     /// <summary>For each child that has words, the position that <see cref="Start"/> describes.</summary>
     private readonly long[] _positions;
 
-    /// <summary>The sought words depend on which branches of a union match the document.</summary>
+    /// <summary>Whether the words to look for depend on which branches of a union match the document.</summary>
     private readonly bool _dependsOnDocument;
 
     private int _count;
@@ -54,7 +54,10 @@ internal sealed class Proximity
     /// <summary>Whether a union mixes words with other clauses, so that it matters which branches match.</summary>
     public static bool NeedsBranches(Matcher[] branches) => branches.Any(HasWords) && !branches.All(IsWord);
 
-    /// <summary>The children must have been evaluated on this window last.</summary>
+    /// <summary>
+    /// Removes the documents whose words are too far apart or out of order. The child matchers must have just been
+    /// evaluated on the same window.
+    /// </summary>
     public void Keep(Window window)
     {
         foreach (int id in window)

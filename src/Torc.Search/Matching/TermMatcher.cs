@@ -5,7 +5,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Matching;
 
-/// <summary>A tag, or a word with the others of its stem, its sound and its synonyms. It touches only the documents that have them.</summary>
+/// <summary>
+/// Matches a tag, or a word and its expansions: synonyms, and words with the same stem or phonetic code. It reads only
+/// the posting lists of those terms.
+/// </summary>
 internal sealed class TermMatcher(TermField[] fields, TermClause clause, Language language, PartContents contents, Allowance allowance)
     : TermsMatcher(fields, allowance)
 {
@@ -14,7 +17,10 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
     private readonly Found[] _found = new Found[fields.Length];
     private long _changes = -1;
 
-    /// <summary>The answer of <see cref="Next"/> for all from <see cref="_quietFrom"/> up to it, until the part changes.</summary>
+    /// <summary>
+    /// The cached result of <see cref="Next"/>. It is valid for arguments from <see cref="_quietFrom"/> up to this ID,
+    /// until the index changes.
+    /// </summary>
     private int _next = -1;
     private int _quietFrom;
 
@@ -35,7 +41,9 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
 
     public override bool IsHeavy => HasLanguages;
 
-    /// <summary>A stem then counts only in the documents of its language.</summary>
+    /// <summary>
+    /// Whether documents have individual languages, so that a stem matches only those in the query's language.
+    /// </summary>
     private bool HasLanguages => clause.Stem is not null && contents.Definition.LanguagePath is not null;
 
     public override bool Prepare()
@@ -139,6 +147,8 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         return new Found(epoch, own, [.. ofAnyLanguage.Union(ofStem)], ofAnyLanguage.Length);
     }
 
-    /// <param name="OfAnyLanguage">So many of the first terms count in every document.</param>
+    /// <param name="OfAnyLanguage">
+    /// The number of leading terms that match regardless of the document's language.
+    /// </param>
     private readonly record struct Found(long Epoch, int Own, int[] Terms, int OfAnyLanguage);
 }

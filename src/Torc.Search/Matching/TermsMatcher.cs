@@ -2,23 +2,33 @@ using Torc.Search.Indexing;
 
 namespace Torc.Search.Matching;
 
-/// <summary>Some terms in some fields. Phrases, scores and highlights ask it about the terms of a document one by one.</summary>
+/// <summary>
+/// Matches a set of terms (words or tags) in a set of fields. Phrase matching, scoring and highlighting also use it to
+/// test the individual terms of a document.
+/// </summary>
 internal abstract class TermsMatcher(TermField[] fields, Allowance allowance) : Matcher
 {
     public TermField[] Fields { get; } = fields;
 
     protected Allowance Allowance { get; } = allowance;
 
-    /// <summary>Looks its terms up again if the fields' terms have changed. Needed before <see cref="Likeness"/>.</summary>
+    /// <summary>
+    /// Resolves the term IDs again if the fields' term dictionaries have changed. Call this before
+    /// <see cref="Likeness"/>.
+    /// </summary>
     public virtual void Refresh()
     {
     }
 
-    /// <summary>1 for a term that was asked for, less for one that is like it, else 0.</summary>
+    /// <summary>
+    /// Returns 1 for an exact match of a query term, less for an expansion such as a synonym, and 0 otherwise.
+    /// </summary>
     /// <param name="place">The index in <see cref="Fields"/>.</param>
     public abstract float Likeness(int place, int term, int id);
 
-    /// <summary>How often the document has its terms, each time by its likeness and the weight of its field.</summary>
+    /// <summary>
+    /// Returns the term frequency in a document, weighting each occurrence by its similarity and its field's weight.
+    /// </summary>
     public float Frequency(int id)
     {
         Refresh();
@@ -38,7 +48,7 @@ internal abstract class TermsMatcher(TermField[] fields, Allowance allowance) : 
         return sum;
     }
 
-    /// <summary>By a look at the document's own terms.</summary>
+    /// <summary>Tests a document by scanning its own term list instead of the inverted index.</summary>
     protected bool Has(int id)
     {
         for (int place = 0; place < Fields.Length; place++)

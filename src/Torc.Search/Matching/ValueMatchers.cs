@@ -21,7 +21,9 @@ internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max,
     public override void Keep(Window window) => allowance.Work -= numbers.Keep(window, min, max);
 }
 
-/// <summary>The band of latitudes is found as a range; what is in it is measured by the haversine.</summary>
+/// <summary>
+/// Matches points within a radius. It filters by latitude range first, and then checks the haversine distance.
+/// </summary>
 internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowance allowance) : Matcher
 {
     private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / Earth.RadiusMeters) + 1e-9;
@@ -39,7 +41,9 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowa
                 return;
             bool isInside = false;
             for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, allowance.Work -= 8)
-                isInside = Earth.Meters(circle.Longitude, circle.Latitude, points.Longitudes.At(id, index), points.Latitudes.At(id, index)) <= circle.RadiusMeters;
+                isInside = Earth.Meters(
+                    circle.Longitude, circle.Latitude, points.Longitudes.At(id, index), points.Latitudes.At(id, index))
+                    <= circle.RadiusMeters;
             if (!isInside)
                 window.Remove(id);
         }
@@ -74,7 +78,10 @@ internal sealed class MemberMatcher(Bits members) : Matcher
     public override void Keep(Window window) => members.Keep(window);
 }
 
-/// <summary>INKEYS. A number that goes to another key meanwhile does no harm: a run passes over what was born after it.</summary>
+/// <summary>
+/// Implements the INKEYS option. It is harmless if a resolved document ID is reused for another key, because a query
+/// skips documents that were inserted after it started.
+/// </summary>
 internal sealed class KeysMatcher(NameTable names, byte[][] keys, Allowance allowance) : Matcher
 {
     private readonly Bits _found = new();

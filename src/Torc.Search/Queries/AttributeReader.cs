@@ -3,7 +3,10 @@ using Torc.Search.Definitions;
 
 namespace Torc.Search.Queries;
 
-/// <summary>Reads <c>=> {$name: value; …}</c>, if that is what comes. After each move the caller reads the value.</summary>
+/// <summary>
+/// Parses an optional attribute list of a query clause, <c>=> {$name: value; …}</c>. The caller must read the
+/// attribute's value after each successful <see cref="MoveNext"/>.
+/// </summary>
 internal sealed class AttributeReader(QueryScanner scanner)
 {
     private const int AttributesMax = 16;

@@ -6,7 +6,7 @@ namespace Torc.Search.Queries;
 /// <summary>A node of a parsed query.</summary>
 internal abstract record Clause
 {
-    /// <summary>Multiplies what it adds to the score.</summary>
+    /// <summary>Multiplies the clause's contribution to the score.</summary>
     public double Weight { get; init; } = 1;
 }
 
@@ -14,17 +14,19 @@ internal sealed record AllClause : Clause;
 
 internal sealed record NothingClause : Clause;
 
-/// <param name="Slop">The words that may stand between those of the children; null: any.</param>
+/// <param name="Slop">The maximum number of other words between the children's words, or null for no limit.</param>
 internal sealed record AndClause(Clause[] Children, int? Slop = null, bool IsInOrder = false) : Clause
 {
     public const int PlacedChildrenMax = 64;
 
     public bool IsPhrase { get; init; }
 
-    /// <summary>It is the operand of <c>@field:</c>, so it is never merged into the enclosing intersection.</summary>
+    /// <summary>
+    /// Whether this is the operand of <c>@field:</c>, which is never merged into the enclosing intersection.
+    /// </summary>
     public bool IsOfField { get; init; }
 
-    /// <summary>The positions of its words matter.</summary>
+    /// <summary>Whether the positions of the words matter.</summary>
     public bool IsPlaced => Slop is not null || IsInOrder;
 }
 
@@ -32,13 +34,13 @@ internal sealed record OrClause(Clause[] Children) : Clause;
 
 internal sealed record NotClause(Clause Child) : Clause;
 
-/// <summary>Matches all, and adds to the score of what its child matches.</summary>
+/// <summary>Matches every document, and raises the score of those that match its child.</summary>
 internal sealed record OptionalClause(Clause Child) : Clause;
 
-/// <summary>A word or a tag in any of some fields, which are all TEXT or one TAG.</summary>
+/// <summary>Matches a word in any of several TEXT fields, or a tag in a single TAG field.</summary>
 internal abstract record TermsClause(Field[] Fields) : Clause;
 
-/// <summary>One term, and what else finds it.</summary>
+/// <summary>Matches one term, optionally expanded by its stem, phonetic code and synonyms.</summary>
 internal sealed record TermClause(Field[] Fields, byte[] Term) : TermsClause(Fields)
 {
     public byte[]? Stem { get; init; }
@@ -63,10 +65,10 @@ internal sealed record KeysClause(byte[][] Keys) : Clause;
 
 internal sealed record VectorRangeClause(VectorTarget Target, double Radius) : Clause;
 
-/// <summary>A vector of a query, prepared for its field.</summary>
-/// <param name="Name">What results call the distance from it; null: they do not show it.</param>
+/// <summary>A query vector, converted to the internal format of its field.</summary>
+/// <param name="Name">The name under which results report their distance to the vector, or null to omit it.</param>
 internal sealed record VectorTarget(Field Field, byte[] Vector, string? Name);
 
-/// <summary>KNN: of the documents that match, the nearest.</summary>
-/// <param name="IsExact">The graph is not to be used.</param>
+/// <summary>A KNN search, which selects the matching documents that are nearest to a vector.</summary>
+/// <param name="IsExact">Whether to compare all vectors instead of searching the HNSW graph.</param>
 internal sealed record Nearest(VectorTarget Target, int Count, int Breadth, bool IsExact);

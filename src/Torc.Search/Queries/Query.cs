@@ -3,7 +3,9 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Queries;
 
-/// <summary>Which documents are asked for. Immutable; its parameters are already in it, as values.</summary>
+/// <summary>
+/// An immutable parsed query that selects documents. Its parameters have already been replaced by their values.
+/// </summary>
 public sealed class Query
 {
     internal Query(IndexDefinition definition, QueryOptions options, Clause root, Nearest? nearest = null, VectorTarget[]? targets = null)
@@ -17,10 +19,12 @@ public sealed class Query
 
     public QueryOptions Options { get; }
 
-    /// <summary>The distances that results may show; that of KNN is the first.</summary>
+    /// <summary>The names of the vector distances that results can include. The KNN distance comes first.</summary>
     public IReadOnlyList<string> DistanceNames { get; }
 
-    /// <summary>The K of KNN. Each part gives its own K nearest, and whoever merges keeps the K nearest of those.</summary>
+    /// <summary>
+    /// The K of a KNN query. Each shard returns its K nearest documents, and the merge keeps the K nearest overall.
+    /// </summary>
     public int? NearestCount => Nearest?.Count;
 
     internal Clause Root { get; }
@@ -29,7 +33,9 @@ public sealed class Query
 
     internal VectorTarget[] Targets { get; }
 
-    /// <summary>The clauses of words that a score is made of, each with the product of the weights above it.</summary>
+    /// <summary>
+    /// The text clauses that contribute to the score, each with the product of its own and its ancestors' weights.
+    /// </summary>
     internal List<(TermsClause Clause, double Weight)> Scored { get; } = [];
 
     internal Language Language => Options.Language ?? Definition.Language;
@@ -39,10 +45,12 @@ public sealed class Query
     public static Query OfKeys(IndexDefinition definition, params byte[][] keys) =>
         new(definition, new QueryOptions(), new KeysClause(keys));
 
-    /// <exception cref="SearchException">With the offset of the mistake, and what was expected there.</exception>
+    /// <exception cref="SearchException">
+    /// The query is invalid. The message gives the offset and the expected input.
+    /// </exception>
     public static Query Parse(IndexDefinition definition, ReadOnlySpan<byte> text, QueryOptions options) => new QueryParser(definition, text, options).Parse();
 
-    /// <summary>The tree as FT.EXPLAIN shows it.</summary>
+    /// <summary>Formats the clause tree for FT.EXPLAIN.</summary>
     public string Explain() => QueryPrinter.Print(this);
 
     private void CollectScored(Clause clause, double weight)

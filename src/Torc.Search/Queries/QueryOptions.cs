@@ -13,7 +13,7 @@ internal enum Scorer
     DocumentScore,
 }
 
-/// <summary>The arguments that say how the text of a query is read, in FT.SEARCH and FT.AGGREGATE alike.</summary>
+/// <summary>The options of FT.SEARCH and FT.AGGREGATE that control how the query string is interpreted.</summary>
 public sealed class QueryOptions
 {
     private const int ParametersMax = 65_536;
@@ -24,7 +24,10 @@ public sealed class QueryOptions
         ("TFIDF.DOCNORM", Scorer.TfIdfByLength), ("DISMAX", Scorer.DisMax), ("DOCSCORE", Scorer.DocumentScore),
     ];
 
-    /// <summary>The names that Redis knows. Whichever is given, a word finds its stem, its synonyms and its sound.</summary>
+    /// <summary>
+    /// The EXPANDER names that Redis accepts. Torc ignores the choice, and always expands a word by stem, synonyms and
+    /// phonetic code.
+    /// </summary>
     private enum Expander
     {
         Default,
@@ -40,18 +43,27 @@ public sealed class QueryOptions
     /// <summary>Dialect 1 has its own operator precedence. From dialect 3 on, JSON values are arrays.</summary>
     public int Dialect => _dialect ?? 2;
 
-    /// <summary>Clients that name no dialect expect Redis's default, in which single quotes make no phrase: redis-om puts them around any words.</summary>
+    /// <summary>
+    /// Whether single quotes denote an exact phrase. Clients that omit DIALECT expect Redis's default, in which they do
+    /// not; redis-om, for example, puts single quotes around ordinary word lists.
+    /// </summary>
     internal bool AreSingleQuotesExact => _dialect > 1;
 
-    /// <summary>Redis accepts parameters only with a DIALECT, so a query without one was written for Torc.</summary>
+    /// <summary>
+    /// Whether backslash escapes in tag parameters are removed, as in Redis. Redis accepts parameters only with
+    /// DIALECT, so a query without it was written for Torc, and its parameters are taken literally.
+    /// </summary>
     internal bool UnescapesTagParameters => _dialect is not null && HasLevel7Syntax;
 
     internal bool HasDialect1Precedence => _dialect == 1 && HasLevel7Syntax;
 
-    /// <summary>See <see cref="Running.SearchLimits.HasLevel7Syntax"/>.</summary>
+    /// <summary>
+    /// False while the cluster may have nodes with the older parser. See
+    /// <see cref="Running.SearchLimits.HasLevel7Syntax"/>.
+    /// </summary>
     internal bool HasLevel7Syntax { get; set; } = true;
 
-    /// <summary>Null when none was given; 0 asks for no limit.</summary>
+    /// <summary>The TIMEOUT option, or null if it was omitted. Zero requests no limit.</summary>
     public long? TimeoutMs { get; private set; }
 
     internal bool IsVerbatim { get; set; }
@@ -66,13 +78,15 @@ public sealed class QueryOptions
 
     internal Scorer Scorer { get; private set; }
 
-    /// <summary>INFIELDS: where words without a field are looked for; null: in all.</summary>
+    /// <summary>The fields to which INFIELDS restricts text searches, or null for all.</summary>
     internal Field[]? Fields { get; set; }
 
-    /// <summary>What has to hold besides the text: FILTER, GEOFILTER, INKEYS.</summary>
+    /// <summary>
+    /// The conditions from FILTER, GEOFILTER and INKEYS, which must hold in addition to the query string.
+    /// </summary>
     internal List<Clause> Conditions { get; } = [];
 
-    /// <summary>Takes the next option if it is one of these.</summary>
+    /// <summary>Consumes the next option if it is a query option, and returns false otherwise.</summary>
     internal bool TryRead(ArgumentReader arguments)
     {
         if (arguments.Take("PARAMS"))

@@ -5,7 +5,7 @@ using Torc.Search.Words;
 namespace Torc.Search.Queries;
 
 /// <summary>
-/// The query language of Redis, dialect 2, by recursive descent.
+/// A recursive-descent parser for the Redis query language. The grammar of dialect 2 is:
 /// <code>
 /// query    union [=> [KNN …] [=> {attributes}]]
 /// union    all (| all)*
@@ -14,8 +14,9 @@ namespace Torc.Search.Queries;
 /// atom     (union), *, word, "phrase", $parameter, ismissing(@field), @text|text:unary,
 ///          @tag:{tag | …}, @number:[from to], @number >= n, @point:[lon lat radius unit], @vector:[VECTOR_RANGE radius $vector]
 /// </code>
-/// A stop word is no clause at all: null. Dialect 1 has the same atoms but other precedences: adjacent plain words bind
-/// most tightly, then <c>|</c>, then <c>@text:</c>, then the intersection, and finally <c>-</c> and <c>~</c>.
+/// A stop word parses to null instead of a clause. Dialect 1 has the same atoms but different precedence: adjacent
+/// plain words bind most tightly, then <c>|</c>, then <c>@text:</c>, then the intersection, and finally <c>-</c> and
+/// <c>~</c>.
 /// </summary>
 internal sealed class QueryParser
 {
@@ -28,7 +29,7 @@ internal sealed class QueryParser
     private readonly VectorReader _vectors;
     private int _depth;
 
-    /// <summary>The fields that words are looked for in here; null outside <c>@field:</c>.</summary>
+    /// <summary>The fields of the enclosing <c>@field:</c> modifier, or null outside of one.</summary>
     private Field[]? _named;
 
     public QueryParser(IndexDefinition definition, ReadOnlySpan<byte> text, QueryOptions options)
@@ -65,7 +66,7 @@ internal sealed class QueryParser
         return new Query(_definition, _options, root, nearest, _vectors.Named(nearest));
     }
 
-    /// <summary>The meters of a unit of distance; null if it is none.</summary>
+    /// <summary>Returns the length of a distance unit in meters, or null for an unknown unit.</summary>
     public static double? MetersOf(ReadOnlySpan<byte> unit) => (unit.Length <= 2 ? Encoding.UTF8.GetString(unit).ToLowerInvariant() : "") switch
     {
         "m" => 1,
@@ -165,7 +166,9 @@ internal sealed class QueryParser
     {
         int start = _scanner.At;
         Field field = _definition.Find(_scanner.Name("the name of a field"))
-            ?? throw new SearchException($"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.Since(start))}`: expected a field that FT.INFO lists");
+            ?? throw new SearchException(
+                $"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.Since(start))}`: "
+                + "expected a field that FT.INFO lists");
         return type is null || field.Type == type ? field : throw _scanner.Expected($"a {type.ToString()!.ToUpperInvariant()} field", start - 1);
     }
 
@@ -218,7 +221,8 @@ internal sealed class QueryParser
         if (Array.Find(operators, _scanner.Take) is not { } found)
             return null;
         double value = _scanner.Number("a number", double.NegativeInfinity, double.PositiveInfinity);
-        RangeClause below = new(field, double.NegativeInfinity, value, IncludesMax: found == "<="), above = new(field, value, double.PositiveInfinity, IncludesMin: found == ">=");
+        RangeClause below = new(field, double.NegativeInfinity, value, IncludesMax: found == "<="),
+            above = new(field, value, double.PositiveInfinity, IncludesMin: found == ">=");
         return found switch
         {
             _ when !field.IsIndexed => new NothingClause(),

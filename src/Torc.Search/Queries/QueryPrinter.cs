@@ -5,10 +5,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Queries;
 
-/// <summary>A query as the tree that FT.EXPLAIN shows, in the words of Redis.</summary>
+/// <summary>Formats a query as the tree that FT.EXPLAIN returns, using Redis's labels.</summary>
 internal static class QueryPrinter
 {
-    /// <summary>A node of what is shown. One without children is a line.</summary>
+    /// <summary>A node of the printed tree. A leaf is printed as a single line.</summary>
     public sealed record Branch(string Label, Branch[] Children, string After = "");
 
     public static string Print(Query query)

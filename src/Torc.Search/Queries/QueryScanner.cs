@@ -7,12 +7,12 @@ using Torc.Search.Words;
 namespace Torc.Search.Queries;
 
 /// <summary>
-/// The place in the text of a query, and the small things that are read there. A parameter is looked up when its name is read,
-/// and its bytes are handed on as a value: they never pass through here, so they cannot be syntax.
+/// Reads the tokens of a query string. A parameter's value is returned as is and is never scanned, so it cannot inject
+/// query syntax.
 /// </summary>
 internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> parameters)
 {
-    /// <summary>Of the text, and of the parameters as often as they are used.</summary>
+    /// <summary>The size limit for the query string plus its parameter values, each counted once per use.</summary>
     public const int BytesMax = 1024 * 1024;
 
     private const int NearBytesMax = 24;
@@ -38,7 +38,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
             At++;
     }
 
-    /// <summary>Spaces, and the punctuation that only separates words.</summary>
+    /// <summary>Skips white space, and punctuation that only separates words.</summary>
     public void SkipSeparators()
     {
         while (Peek is (>= 0 and <= ' ') or ',' or '.' or '!' or '#' or '&' or '+' or '/' or '?' or '^' or '`' or 127
@@ -48,7 +48,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
             At++;
     }
 
-    /// <summary>Takes these characters, in any case, if they come right here.</summary>
+    /// <summary>Consumes the given text if it comes next, ignoring case and without skipping white space.</summary>
     public bool TakeHere(string expected)
     {
         if (At + expected.Length > text.Length || !Ascii.EqualsIgnoreCase(text.AsSpan(At, expected.Length), expected))
@@ -63,7 +63,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
         return TakeHere(expected);
     }
 
-    /// <summary>Takes the word unless it is the beginning of a longer one.</summary>
+    /// <summary>Consumes the given word, unless it is only the prefix of a longer word.</summary>
     public bool TakeWord(string word)
     {
         int start = At;
@@ -79,7 +79,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
             throw Expected($"`{expected}`");
     }
 
-    /// <summary>Letters and escaped characters, without the backslashes.</summary>
+    /// <summary>Reads a word of letters and escaped characters, and unescapes it.</summary>
     public byte[] Word(string what)
     {
         if (!IsAtWord)
@@ -117,7 +117,9 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
 
     public byte[] WordOrParameter(string what) => IsAtParameter ? Parameter() : Word(what);
 
-    /// <summary>What stands between the quote that is here and its like, with its backslashes.</summary>
+    /// <summary>
+    /// Reads the quoted string at the current position. Returns its contents without unescaping them.
+    /// </summary>
     public byte[] Quoted()
     {
         int quote = text[At++], start = At;
@@ -130,7 +132,10 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
         return text[start..At++];
     }
 
-    /// <summary>A number or a parameter that holds one, with a sign or without. <paramref name="isExclusive"/> tells of a <c>(</c> before it.</summary>
+    /// <summary>
+    /// Reads a range bound: an optionally signed number or numeric parameter. A leading <c>(</c> sets
+    /// <paramref name="isExclusive"/>.
+    /// </summary>
     public double Bound(string what, out bool isExclusive)
     {
         while (Peek is (>= 0 and <= ' ') or ',')
@@ -202,6 +207,8 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
         return plain.Written.ToArray();
     }
 
-    /// <summary>Else it is an apostrophe.</summary>
+    /// <summary>
+    /// Whether the single quote at the current position opens a quoted string, as opposed to being an apostrophe.
+    /// </summary>
     private bool IsAtSingleQuoted() => (At == 0 || !Letters.IsLetter(text[At - 1])) && text.AsSpan(At + 1).Contains((byte)'\'');
 }

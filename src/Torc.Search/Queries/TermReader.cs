@@ -4,10 +4,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Queries;
 
-/// <summary>The words and tags of a query, and the count of its clauses.</summary>
+/// <summary>Parses the words and tags of a query, and enforces the limit on its number of clauses.</summary>
 internal sealed class TermReader(IndexDefinition definition, QueryOptions options, QueryScanner scanner)
 {
-    /// <summary>A word counts once for each field that it is looked for in.</summary>
+    /// <summary>The maximum number of clauses in a query. A word counts once for each field that is searched.</summary>
     public const int ClausesMax = 16_384;
 
     private const int FuzzinessMax = 3;
@@ -25,13 +25,14 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             throw scanner.Expected($"a query of at most {ClausesMax} clauses");
     }
 
-    /// <summary>A word, a pattern, a phrase, or <c>*</c>; null for a stop word.</summary>
-    /// <param name="named">Null: the query names no field.</param>
+    /// <summary>Reads a word, a pattern, a phrase or <c>*</c>. Returns null for a stop word.</summary>
+    /// <param name="named">The fields of the enclosing <c>@field:</c> modifier, or null if there is none.</param>
     public Clause? ReadWords(Field[]? named)
     {
         if (_last.Searched is not { } fields || _last.Named != named)
         {
-            fields = [.. (named ?? definition.Fields).Where(field => field is { Type: FieldType.Text, IsIndexed: true } && options.Fields?.Contains(field) != false)];
+            fields = [.. (named ?? definition.Fields).Where(field =>
+                field is { Type: FieldType.Text, IsIndexed: true } && options.Fields?.Contains(field) != false)];
             _last = (named, fields);
         }
         int start = scanner.At;
@@ -51,7 +52,8 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         if (!isParameter)
             return IsStopWord(lower) ? null : Word(fields, lower, !options.IsVerbatim);
 
-        // A parameter without words finds nothing. Were it dropped as a stop word is, a user's text could widen the query.
+        // A parameter without words matches nothing. If it were dropped like a stop word, user input could widen the
+        // query.
         Clause[] words = text.Length == 0 ? [Word(fields, text, false)] : Words(fields, text, !options.IsVerbatim);
         return words.Length > 1 ? new AndClause(words) : words.FirstOrDefault() ?? new NothingClause();
     }
@@ -70,7 +72,9 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return !isOperator && !IsStopWord(word);
     }
 
-    /// <summary>After <c>@field:{</c>. Any character but <c>{ | }</c> may stand in a tag without a backslash.</summary>
+    /// <summary>
+    /// Reads the tag list that follows <c>@field:{</c>. Only the characters <c>{ | }</c> must be escaped in a tag.
+    /// </summary>
     public Clause ReadTags(Field field)
     {
         Field[] fields = [field];
@@ -102,7 +106,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return new TermClause(fields, text);
     }
 
-    /// <summary>Text and parameters, which are separated by spaces.</summary>
+    /// <summary>Reads an unquoted tag, which consists of text and parameters separated by spaces.</summary>
     private byte[] BareTag(bool mayBeEmpty)
     {
         if (IsAtEndOfTag() && !mayBeEmpty)
@@ -224,7 +228,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return AsPhrase(words);
     }
 
-    /// <summary>Words in any order, by their stems, or by their beginning where a star follows.</summary>
+    /// <summary>
+    /// Builds a clause that requires all the words, in any order. Words are stemmed, and a word that ends with <c>*</c>
+    /// matches as a prefix.
+    /// </summary>
     private Clause? AllWords(Field[] fields, byte[] text)
     {
         List<Clause> words = [];

@@ -5,14 +5,16 @@ using Torc.Search.Vectors;
 
 namespace Torc.Search.Queries;
 
-/// <summary>The clauses of a query that hold a vector, and the names of their distances.</summary>
+/// <summary>
+/// Parses the KNN and VECTOR_RANGE clauses of a query, and collects the names given to their distances.
+/// </summary>
 internal sealed class VectorReader(QueryScanner scanner)
 {
     private const int NamedMax = 16;
 
     private readonly List<VectorTarget> _named = [];
 
-    /// <summary>The vectors whose distance has a name; that of KNN first.</summary>
+    /// <summary>Returns the query vectors whose distances are named, starting with the KNN vector.</summary>
     public VectorTarget[] Named(Nearest? nearest)
     {
         VectorTarget[] named = nearest is null ? [.. _named] : [nearest.Target, .. _named];
@@ -22,7 +24,7 @@ internal sealed class VectorReader(QueryScanner scanner)
                 $"ERR A query can name at most {NamedMax} distances, and each name must be unique");
     }
 
-    /// <summary>After <c>@field:[</c>.</summary>
+    /// <summary>Reads the VECTOR_RANGE clause that follows <c>@field:[</c>.</summary>
     public VectorRangeClause ReadRange(Field field)
     {
         scanner.Expect("VECTOR_RANGE");
@@ -37,18 +39,19 @@ internal sealed class VectorReader(QueryScanner scanner)
         if (attribute.Is("yield_distance_as"))
             _named.Add(range.Target with { Name = ReadName() });
         else if (attribute.Is("epsilon"))
-            attribute.Number(0, double.PositiveInfinity); // a range is exact
+            attribute.Number(0, double.PositiveInfinity); // Ignored, because range queries are exact.
         else
             throw attribute.Unknown("$yield_distance_as, $epsilon or $weight");
         return range;
     }
 
-    /// <summary>After <c>[KNN count @field</c>.</summary>
+    /// <summary>Reads the rest of a KNN clause, after <c>[KNN count @field</c>.</summary>
     public Nearest ReadNearest(int count, Field field)
     {
         var nearest = new Nearest(ReadTarget(field, $"__{field.Name}_score"), count, field.Vector!.SearchBreadth, false);
         while (!scanner.Take("]"))
-            nearest = WithOption(nearest, name => scanner.TakeWord(name == "yield_distance_as" ? "AS" : name)) ?? throw scanner.Expected("AS, EF_RUNTIME, HYBRID_POLICY or `]`");
+            nearest = WithOption(nearest, name => scanner.TakeWord(name == "yield_distance_as" ? "AS" : name))
+                ?? throw scanner.Expected("AS, EF_RUNTIME, HYBRID_POLICY or `]`");
         for (AttributeReader attributes = new(scanner); attributes.MoveNext();)
             nearest = WithOption(nearest, attributes.Is) ?? throw attributes.Unknown("$yield_distance_as, $ef_runtime or $hybrid_policy");
         return nearest;
@@ -74,7 +77,8 @@ internal sealed class VectorReader(QueryScanner scanner)
         if (!isNext("batch_size") && !isNext("epsilon") && !isNext("shard_k_ratio")
             && !(isVamana && isNext("search_buffer_capacity")))
             return null;
-        scanner.Number("a number", 0, double.PositiveInfinity); // they tune ways that are not taken here
+        // Ignored, because these options tune algorithms that Torc does not use.
+        scanner.Number("a number", 0, double.PositiveInfinity);
         return nearest;
     }
 

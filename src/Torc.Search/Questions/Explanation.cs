@@ -7,7 +7,10 @@ namespace Torc.Search.Questions;
 
 public static class Explanation
 {
-    /// <summary>The reply to a whole FT.EXPLAIN, or with <paramref name="asLines"/> to FT.EXPLAINCLI; or its error.</summary>
+    /// <summary>
+    /// Parses an FT.EXPLAIN command and writes its reply or error. <paramref name="asLines"/> selects the format of
+    /// FT.EXPLAINCLI.
+    /// </summary>
     public static void Write(IndexDefinition definition, CommandBuffer command, ByteWriter to, RespProtocol protocol, bool asLines)
     {
         if (!SearchQuery.TryParse(definition, command, SearchLimits.Default with { ResultsMax = int.MaxValue }, out IndexQuery? question, out string? error))

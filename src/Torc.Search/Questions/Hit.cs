@@ -4,32 +4,35 @@ using Torc.Search.Indexing;
 
 namespace Torc.Search.Questions;
 
-/// <summary>A document that may be on the page.</summary>
+/// <summary>A matching document that is a candidate for the requested page of FT.SEARCH results.</summary>
 internal sealed class Hit
 {
     private const int OwnBytes = 200;
 
-    /// <summary>Its number in the part; not encoded.</summary>
+    /// <summary>The document's ID in the shard's local index. It is not serialized.</summary>
     public int Id { get; set; }
 
     public byte[] Key { get; set; } = [];
 
     public DocumentVersion Version { get; set; }
 
-    /// <summary>What it sorts by: its score or a number; 0 with a text; NaN when the value is missing.</summary>
+    /// <summary>
+    /// The numeric sort key: a score, distance or field value. It is 0 when sorting by <see cref="Text"/>, and NaN if
+    /// the sort value is missing.
+    /// </summary>
     public double Number { get; set; }
 
     public byte[]? Text { get; set; }
 
-    /// <summary>That of KNN.</summary>
+    /// <summary>The distance to the KNN query vector.</summary>
     public double Distance { get; set; }
 
-    /// <summary>What its score is made of.</summary>
+    /// <summary>The document score, length and term frequencies from which the final score is computed.</summary>
     public float[] Figures { get; set; } = [];
 
     public byte[]? Payload { get; set; }
 
-    /// <summary>What it shows, as the pairs of a document.</summary>
+    /// <summary>The fields to return, as alternating length-prefixed names and values.</summary>
     public byte[] Pairs { get; set; } = [];
 
     public long Bytes => OwnBytes + Key.Length + (Text?.Length ?? 0) + Figures.Length * 4 + (Payload?.Length ?? 0) + Pairs.Length;
@@ -67,7 +70,10 @@ internal sealed class Hit
     }
 }
 
-/// <summary>The order of a page. Missing values come last either way; ties go by version, which is the order of the writes, and then by key.</summary>
+/// <summary>
+/// The order of search results. Missing values come last in both directions. Ties are broken by version, which reflects
+/// write order, and then by key.
+/// </summary>
 internal sealed class HitOrder(bool isDescending) : IComparer<Hit>
 {
     public bool IsDescending { get; } = isDescending;

@@ -7,7 +7,10 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
-/// <summary>What adds up over parts, in the order of their encoding.</summary>
+/// <summary>
+/// The FT.INFO counters that are summed over all shards, in serialization order. <c>Parts</c> counts the shards' local
+/// indexes.
+/// </summary>
 internal enum Figure
 {
     Parts,
@@ -25,7 +28,10 @@ internal enum Figure
     VectorBytes,
 }
 
-/// <summary>The figures of an index, and the reply of FT.INFO under the names that Redis has.</summary>
+/// <summary>
+/// The statistics of an index over some shards. Once all are merged, it writes the FT.INFO reply with Redis's field
+/// names.
+/// </summary>
 public sealed class InfoPartial(IndexDefinition definition) : Partial
 {
     private const double BytesPerMegabyte = 1024 * 1024;
@@ -36,10 +42,10 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
 
     public long Bytes { get => this[Figure.Bytes]; set => this[Figure.Bytes] = value; }
 
-    /// <summary>Merged: whether any part is.</summary>
+    /// <summary>Whether any of the merged shards is still building the index.</summary>
     public bool IsBuilding { get; set; }
 
-    /// <summary>From 0 to 1. Merged: the mean over the parts.</summary>
+    /// <summary>The build progress from 0 to 1, averaged over the merged shards.</summary>
     public double BuiltShare { get; set; } = 1;
 
     internal (string Reason, byte[] Key)? LastFailure { get; set; }
@@ -125,8 +131,10 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
     {
         (bool Holds, string Name)[] flags =
         [
-            (field.IsCaseSensitive, "CASESENSITIVE"), (field.IsSortable, "SORTABLE"), (field.IsUnnormalized || (field.IsSortable && field.Type == FieldType.Numeric), "UNF"),
-            (!field.IsStemmed, "NOSTEM"), (!field.IsIndexed, "NOINDEX"), (field.HasSuffixTrie, "WITHSUFFIXTRIE"), (field.IndexesEmpty, "INDEXEMPTY"), (field.IndexesMissing, "INDEXMISSING"),
+            (field.IsCaseSensitive, "CASESENSITIVE"), (field.IsSortable, "SORTABLE"),
+            (field.IsUnnormalized || (field.IsSortable && field.Type == FieldType.Numeric), "UNF"),
+            (!field.IsStemmed, "NOSTEM"), (!field.IsIndexed, "NOINDEX"), (field.HasSuffixTrie, "WITHSUFFIXTRIE"),
+            (field.IndexesEmpty, "INDEXEMPTY"), (field.IndexesMissing, "INDEXMISSING"),
         ];
         var attribute = new Reply { Flags = [.. flags.Where(flag => flag.Holds).Select(flag => flag.Name)] };
         attribute.AddRange([("identifier", field.Path.Name), ("attribute", Text(field.Name)), ("type", Upper(field.Type))]);

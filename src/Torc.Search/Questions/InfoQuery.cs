@@ -6,7 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Questions;
 
-/// <summary>FT.INFO. The documents are counted as a query counts them; the other figures are those of the parts that were asked.</summary>
+/// <summary>
+/// Implements FT.INFO. Documents are counted as in a search. The other statistics cover the entire local index of each
+/// shard that is queried.
+/// </summary>
 public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All(definition))
 {
     internal override bool CountsDocuments => false;

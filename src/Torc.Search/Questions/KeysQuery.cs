@@ -6,7 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Questions;
 
-/// <summary>The keys and versions of the very documents that the digests of a query cover.</summary>
+/// <summary>
+/// Lists the keys and versions of a query's matches. These are exactly the documents that the query's digests cover, so
+/// replicas with different digests can find the keys that differ.
+/// </summary>
 public sealed class KeysQuery(Query query) : IndexQuery(query)
 {
     private const int BytesPerKey = 56;

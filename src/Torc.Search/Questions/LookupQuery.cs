@@ -49,7 +49,9 @@ public sealed class LookupQuery : IndexQuery
         return new LookupQuery(definition, keys, limits);
     }
 
-    /// <summary>Encoded as a blob of the key and a blob of its pairs, for each document.</summary>
+    /// <summary>
+    /// A partial result. Each document is encoded as two length-prefixed blobs: its key and its field-value pairs.
+    /// </summary>
     private sealed class Found(LookupQuery question) : Partial
     {
         public Dictionary<byte[], byte[]> PairsByKey { get; } = new(BytesComparer.Instance);

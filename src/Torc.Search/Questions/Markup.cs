@@ -7,12 +7,15 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
-/// <summary>HIGHLIGHT puts tags around the words that were asked for; SUMMARIZE cuts a text down to the passages that have most of them.</summary>
+/// <summary>
+/// Implements two FT.SEARCH options. HIGHLIGHT wraps matching words in tags, and SUMMARIZE reduces a text to the
+/// passages with the most matching words.
+/// </summary>
 internal sealed class Markup
 {
     private const int TagBytesMax = 256;
 
-    /// <summary>Null: not asked for. Empty: all TEXT fields.</summary>
+    /// <summary>The fields to highlight. Null if the option is absent, and empty for all TEXT fields.</summary>
     private Field[]? _highlighted;
     private Field[]? _summarized;
     private byte[] _open = "<b>"u8.ToArray();
@@ -48,7 +51,10 @@ internal sealed class Markup
 
     public bool Changes(Field field) => Applies(_highlighted, field) || Applies(_summarized, field);
 
-    /// <summary>The field that a hash has under this name, if there is any markup.</summary>
+    /// <summary>
+    /// Returns the TEXT field of the schema for a hash field name. Returns null if there is none or neither option is
+    /// in use.
+    /// </summary>
     public Field? FieldAt(ReadOnlySpan<byte> name, IndexDefinition definition)
     {
         foreach (Field field in (_highlighted ?? _summarized) is null || definition.IsJson ? [] : definition.Fields)
@@ -80,14 +86,18 @@ internal sealed class Markup
         return (words.Count <= shown ? text : text[..words[(int)shown - 1].End]).ToArray();
     }
 
-    private static bool Applies(Field[]? fields, Field field) => field.Type == FieldType.Text && fields is not null && (fields.Length == 0 || fields.Contains(field));
+    private static bool Applies(Field[]? fields, Field field) =>
+        field.Type == FieldType.Text && fields is not null && (fields.Length == 0 || fields.Contains(field));
 
     private static byte[] ReadTag(ArgumentReader arguments) =>
         arguments.Peek.Length <= TagBytesMax ? arguments.Bytes("a tag or a separator").ToArray() : throw arguments.Expected($"at most {TagBytesMax} bytes");
 
     private static List<Word> WordsOf(ReadOnlySpan<byte> text, TermField field, int id, Matches matches)
     {
-        (TermsMatcher Matcher, int Place)[] lookers = [.. matches.Plan.Scored.Select(matcher => (matcher, Place: Array.IndexOf(matcher.Fields, field))).Where(found => found.Place >= 0)];
+        // Place is the index of the field in the matcher's Fields array.
+        (TermsMatcher Matcher, int Place)[] lookers = [.. matches.Plan.Scored
+            .Select(matcher => (matcher, Place: Array.IndexOf(matcher.Fields, field)))
+            .Where(found => found.Place >= 0)];
         foreach ((TermsMatcher matcher, _) in lookers)
             matcher.Refresh();
         var words = new List<Word>();
@@ -102,9 +112,13 @@ internal sealed class Markup
         return words;
     }
 
-    /// <summary>Each begins half its length before a word that was asked for. Those with most such words, in the order of the text.</summary>
+    /// <summary>
+    /// Returns the passages with the most matching words, in text order. Each passage starts up to half its length
+    /// before a matching word.
+    /// </summary>
     private IEnumerable<(int First, int Count)> Passages(List<Word> words)
     {
+        // Asked is the number of matching words in the passage.
         var passages = new List<(int First, int Count, int Asked)>();
         for (int end = 0; words.FindIndex(end, word => word.IsAsked) is int asked and >= 0;)
         {

@@ -7,13 +7,18 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Questions;
 
-/// <summary><c>FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query …</c>: the results, the time that they took, and the tree of the query.</summary>
+/// <summary>
+/// Implements <c>FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query …</c>, which returns the results, the elapsed
+/// time and the query tree.
+/// </summary>
 public static class Profile
 {
     public static bool IsAggregate(CommandBuffer command) => IsProfile(command) && command.Count > 2 && Ascii.EqualsIgnoreCase(command[2], "AGGREGATE"u8);
 
-    /// <summary>The index of the query's text, also in a command that is no FT.PROFILE.</summary>
-    /// <exception cref="SearchException">The words before it are wrong.</exception>
+    /// <summary>
+    /// Returns the argument index of the query string, in FT.PROFILE or in an ordinary search command.
+    /// </summary>
+    /// <exception cref="SearchException">The arguments before the query string are invalid.</exception>
     public static int QueryAt(CommandBuffer command)
     {
         if (!IsProfile(command))
@@ -29,8 +34,8 @@ public static class Profile
     public static void Write(ByteWriter to, RespProtocol protocol, IndexQuery question, Partial merged, double totalMs) =>
         Write(to, protocol, question.Query, () => merged.WriteReply(to, protocol), (merged as SearchPartial)?.Shown, totalMs);
 
-    /// <param name="writeResults">Writes the reply of the command itself.</param>
-    /// <param name="matched">Null when it is not known.</param>
+    /// <param name="writeResults">Writes the reply of the profiled command.</param>
+    /// <param name="matched">The number of matching documents, or null if it is unknown.</param>
     public static void Write(ByteWriter to, RespProtocol protocol, Query query, Action writeResults, long? matched, double totalMs)
     {
         bool isOld = protocol == RespProtocol.Resp2;

@@ -3,7 +3,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Search.Questions;
 
-/// <summary>A map of a reply that is made before it is written, for replies that are rare and have many parts.</summary>
+/// <summary>
+/// A RESP map that is built in memory before it is written. It is meant for infrequent, complex replies such as
+/// FT.INFO.
+/// </summary>
 internal sealed class Reply : List<(string Name, object? Value)>
 {
     /// <summary>Words that follow the pairs in RESP2, and are the value of <c>flags</c> in RESP3.</summary>
@@ -11,7 +14,10 @@ internal sealed class Reply : List<(string Name, object? Value)>
 
     public void Add(string name, object? value) => Add((name, value));
 
-    /// <summary>A string is a simple string; a user's text comes as bytes.</summary>
+    /// <summary>
+    /// Writes any supported value. A <c>string</c> becomes a RESP simple string, so user-supplied text must be passed
+    /// as bytes.
+    /// </summary>
     public static void Write(object? value, ByteWriter to, RespProtocol protocol)
     {
         switch (value)

@@ -9,14 +9,17 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
-/// <summary>Counts the matches and keeps the best. Only those are read, at the end; one that has changed by then is shown as it is then, or dropped.</summary>
+/// <summary>
+/// Counts the FT.SEARCH matches on one shard and keeps the top hits. Their contents are loaded only at the end, so a
+/// hit that was updated during the search is returned in its new state, or dropped if it no longer matches.
+/// </summary>
 internal sealed class SearchCollector : Collector
 {
     private readonly SearchOptions _options;
     private readonly SearchPartial _partial;
     private readonly HitOrder _order;
 
-    /// <summary>The worst is on top.</summary>
+    /// <summary>A heap of the best hits so far, with the worst of them on top.</summary>
     private readonly PriorityQueue<Hit, Hit> _best;
     private readonly ByteWriter _value = new(16);
     private readonly PathWork _pathWork = new();
@@ -27,7 +30,10 @@ internal sealed class SearchCollector : Collector
     private long? _changes;
     private Intake? _intake;
 
-    /// <summary>Of a hit that takes several steps to show: which, and how many of its values are in the pairs.</summary>
+    /// <summary>
+    /// The progress of a hit that takes several query steps to render: its ID, its version, and the number of requested
+    /// values processed so far.
+    /// </summary>
     private (int Id, DocumentVersion Version, int Values) _showing = (-1, default, 0);
 
     public SearchCollector(SearchQuery question)
@@ -62,7 +68,10 @@ internal sealed class SearchCollector : Collector
         }
         else
         {
-            for (; taken < ids.Length && (taken == 0 || !matches.IsSpent) && TryRank(ids[taken], matches, out double number, out ReadOnlySpan<byte> text); taken++)
+            for (;
+                taken < ids.Length && (taken == 0 || !matches.IsSpent)
+                    && TryRank(ids[taken], matches, out double number, out ReadOnlySpan<byte> text);
+                taken++)
                 Offer(ids[taken], number, text, matches);
         }
         _partial.Total += taken;
@@ -93,7 +102,7 @@ internal sealed class SearchCollector : Collector
         return true;
     }
 
-    /// <summary>False when the row is needed, and not at hand.</summary>
+    /// <summary>Computes a document's sort key. Returns false if its row must first be read from disk.</summary>
     private bool TryRank(int id, Matches matches, out double number, out ReadOnlySpan<byte> text)
     {
         text = default;
@@ -125,7 +134,10 @@ internal sealed class SearchCollector : Collector
         return true;
     }
 
-    /// <summary>Numbers often grow with the documents' own, as times do: from the better end, few of a batch enter the best.</summary>
+    /// <summary>
+    /// Ranks a batch by a numeric field. Values such as timestamps often grow with the document ID, so scanning the
+    /// batch in the sort direction minimizes heap updates.
+    /// </summary>
     private void OfferByNumber(ReadOnlySpan<int> ids, Field field, Matches matches)
     {
         Span<double> numbers = stackalloc double[ids.Length];
@@ -144,7 +156,7 @@ internal sealed class SearchCollector : Collector
         matches.Spend(ids.Length / 2);
     }
 
-    /// <summary>All have the same score.</summary>
+    /// <summary>Ranks a batch by version alone, for queries in which all documents have the same score.</summary>
     private void OfferByVersion(ReadOnlySpan<int> ids, Matches matches)
     {
         DocumentTable documents = matches.Contents.Documents;
@@ -173,13 +185,16 @@ internal sealed class SearchCollector : Collector
             matches.Hold(-hit.Bytes);
         }
         hit ??= new Hit();
-        (hit.Id, hit.Key, hit.Version, hit.Number, hit.Text) = (id, matches.Key(id).ToArray(), matches.Version(id), number, SortsByText ? text.ToArray() : null);
+        (hit.Id, hit.Key, hit.Version, hit.Number, hit.Text) =
+            (id, matches.Key(id).ToArray(), matches.Version(id), number, SortsByText ? text.ToArray() : null);
         matches.Hold(hit.Bytes);
         matches.Spend(20);
         _best.Enqueue(hit, hit);
     }
 
-    /// <summary>Gives a hit all that the reply shows. Missing: it matches no more.</summary>
+    /// <summary>
+    /// Fills in the data that the reply needs for a hit. Returns <c>Missing</c> if the document no longer matches.
+    /// </summary>
     private DocumentRead Complete(Hit hit, Matches matches)
     {
         matches.Spend(20);
@@ -210,7 +225,10 @@ internal sealed class SearchCollector : Collector
         return double.IsNaN(hit.Distance) ? DocumentRead.Missing : DocumentRead.Found;
     }
 
-    /// <summary>False when it is to go on in the next step.</summary>
+    /// <summary>
+    /// Renders the payload and fields of a hit. Returns false if the work budget ran out and the next step must
+    /// continue.
+    /// </summary>
     private bool TryShow(Hit hit, Document document, Matches matches)
     {
         IndexDefinition definition = matches.Query.Definition;
@@ -231,7 +249,9 @@ internal sealed class SearchCollector : Collector
                 return false;
             Shown shown = _options.Shown[_showing.Values];
             _value.Clear();
-            if (shown.Path is not null ? TryWrite(document, shown.Path, dialect, matches) : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
+            if (shown.Path is not null
+                ? TryWrite(document, shown.Path, dialect, matches)
+                : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
                 AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
             matches.Spend(4 + document.Bytes.Length / 64);
         }
@@ -247,7 +267,9 @@ internal sealed class SearchCollector : Collector
         return true;
     }
 
-    /// <summary>A step may end between two paths, so each has the limit to itself.</summary>
+    /// <summary>
+    /// Writes the value at a path. Each path gets a fresh JSONPath budget, because the query can pause between paths.
+    /// </summary>
     private bool TryWrite(Document document, FieldPath path, int dialect, Matches matches)
     {
         bool isThere = document.TryWrite(path, dialect, _pathWork.Begin(document), _value);
@@ -270,20 +292,23 @@ internal sealed class SearchCollector : Collector
         if (field is not null && _options.Markup.Changes(field))
             value = _options.Markup.Apply(value, field, id, matches);
 
-        // Held for a moment, so that a hit that is too long is refused before it is made.
+        // Charge and immediately release the memory, so that an oversized hit fails before it is allocated.
         matches.Hold(_pairs.Length + (long)value.Length);
         matches.Hold(-_pairs.Length - (long)value.Length);
         _pairs.WriteBlob(name);
         _pairs.WriteBlob(value);
     }
 
-    /// <summary>Twelve digits, as Redis shows a distance; false for NaN.</summary>
+    /// <summary>Formats a distance with twelve significant digits, as Redis does. Returns false for NaN.</summary>
     private static bool TryWrite(double distance, ByteWriter to)
     {
         if (double.IsNaN(distance))
             return false;
         Span<byte> room = to.GetSpan(RespDouble.TextBytesMax);
-        to.Advance(double.IsFinite(distance) && distance.TryFormat(room, out int length, "g12", CultureInfo.InvariantCulture) ? length : RespDouble.Format(distance, room));
+        to.Advance(
+            double.IsFinite(distance) && distance.TryFormat(room, out int length, "g12", CultureInfo.InvariantCulture)
+            ? length
+            : RespDouble.Format(distance, room));
         return true;
     }
 }

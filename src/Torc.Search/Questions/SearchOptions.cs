@@ -7,8 +7,8 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
-/// <summary>A value that a hit shows: one of its document, or a distance.</summary>
-/// <param name="Distance">The place in <see cref="Query.DistanceNames"/>, or -1.</param>
+/// <summary>A value that FT.SEARCH returns or sorts by: either a document field or a vector distance.</summary>
+/// <param name="Distance">The index in <see cref="Query.DistanceNames"/>, or -1 for a document field.</param>
 internal sealed record Shown(byte[] Name, FieldPath? Path, Field? Field, int Distance = -1);
 
 /// <summary>The arguments of FT.SEARCH after its query.</summary>
@@ -40,7 +40,9 @@ internal sealed class SearchOptions
 
     public int Count { get; private set; } = 10;
 
-    /// <summary>How many hits a part has to give for the page to be among them.</summary>
+    /// <summary>
+    /// The number of top hits that each shard must return so that the merged hits include the requested page.
+    /// </summary>
     public int Kept { get; private set; }
 
     public bool WithContent { get; private set; } = true;
@@ -53,15 +55,17 @@ internal sealed class SearchOptions
 
     public bool WithSortKeys { get; private set; }
 
-    /// <summary>Null: by score.</summary>
+    /// <summary>The value to sort by, or null to sort by score.</summary>
     public Shown? Sort { get; private set; }
 
     public bool IsDescending { get; private set; }
 
-    /// <summary>What comes first in a hit: all of RETURN, or else the distances and the field of SORTBY.</summary>
+    /// <summary>
+    /// The values that each hit starts with: the RETURN list or, without one, the distances and the SORTBY field.
+    /// </summary>
     public Shown[] Shown { get; private set; } = [];
 
-    /// <summary>The whole document follows.</summary>
+    /// <summary>Whether the entire document follows <see cref="Shown"/> in each hit.</summary>
     public bool ShowsAll => _returned is null;
 
     /// <summary>The names in the reply that RETURN requests only as <c>@field</c>, which Redis ignores.</summary>
@@ -70,7 +74,7 @@ internal sealed class SearchOptions
         .Where(items => items.All(item => item.HasAtSign))
         .Select(items => Encoding.UTF8.GetBytes(items.Key)));
 
-    /// <summary>The fields of a hash that a hit shows, or null for all. Call <see cref="Resolve"/> first.</summary>
+    /// <summary>Returns the hash fields to read for a hit, or null for all. Call <see cref="Resolve"/> first.</summary>
     public byte[][]? FieldsShown()
     {
         if (WithContent && ShowsAll)
@@ -81,7 +85,7 @@ internal sealed class SearchOptions
         return [.. paths.OfType<FieldPath>().Select(static path => path.Name)];
     }
 
-    /// <summary>Finds the names that were given among the fields and the distances of the query.</summary>
+    /// <summary>Resolves the names in SORTBY and RETURN against the schema and the query's named distances.</summary>
     public void Resolve(Query query)
     {
         Kept = Count == 0 && query.Nearest is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
@@ -124,7 +128,8 @@ internal sealed class SearchOptions
         else if (arguments.Take("WITHSORTKEYS"))
             WithSortKeys = true;
         else
-            return arguments.Take("WITHCOUNT") || arguments.Take("WITHOUTCOUNT"); // the count is always exact
+            // Both options are ignored, because the count is always exact.
+            return arguments.Take("WITHCOUNT") || arguments.Take("WITHOUTCOUNT");
         return true;
     }
 
@@ -163,7 +168,7 @@ internal sealed class SearchOptions
         return true;
     }
 
-    /// <summary>A count, and so many names of fields.</summary>
+    /// <summary>Reads a count followed by that many field names.</summary>
     public static Field[] ReadFields(ArgumentReader arguments, IndexDefinition definition) =>
         [.. Enumerable.Range(0, arguments.Count("fields")).Select(_ => ReadField(arguments, definition, null)).Distinct()];
 
@@ -194,7 +199,8 @@ internal sealed class SearchOptions
     {
         Field field = ReadField(arguments, _definition, FieldType.Geo);
         double longitude = arguments.Number("a longitude", -180, 180), latitude = arguments.Number("a latitude", -90, 90);
-        double radius = arguments.Number("a radius", 0, double.MaxValue) * (QueryParser.MetersOf(arguments.Peek) ?? throw arguments.Expected("a unit: m, km, mi or ft"));
+        double radius = arguments.Number("a radius", 0, double.MaxValue)
+            * (QueryParser.MetersOf(arguments.Peek) ?? throw arguments.Expected("a unit: m, km, mi or ft"));
         arguments.Bytes("a unit");
         return field.IsIndexed ? new CircleClause(field, longitude, latitude, radius) : new NothingClause();
     }

@@ -8,14 +8,16 @@ using Torc.Search.Running;
 namespace Torc.Search.Questions;
 
 /// <summary>
-/// The count of the matches in some partitions, and their best hits.
+/// A partial FT.SEARCH result: the match count and top hits of some partitions. Its encoding is:
 /// <code>
-/// i64 total | the figures of rarity | u32 n | n hits
+/// i64 total | corpus statistics for scoring | u32 n | n hits
 /// </code>
 /// </summary>
 internal sealed class SearchPartial(SearchQuery question) : Partial
 {
-    /// <summary>So many hits are kept through merges at least: scores still move as the figures of other parts come.</summary>
+    /// <summary>
+    /// Merges do not trim up to this many hits, because scores can still change as other shards' statistics arrive.
+    /// </summary>
     private const int UntrimmedHits = 1024;
 
     private readonly SearchOptions _options = question.Options;
@@ -30,7 +32,7 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
 
     public bool NeedsFigures => _options.WithScores || (_options.Sort is null && question.Query.Scored.Count > 0);
 
-    /// <summary>The total that the reply tells.</summary>
+    /// <summary>The total reported to the client, which is at most K for a KNN query.</summary>
     public long Shown => Math.Min(Total, question.Query.NearestCount ?? long.MaxValue);
 
     /// <summary>A LIMIT above the limit on results is an error only if that many documents match.</summary>
@@ -123,7 +125,7 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
         return [(byte)'#', .. number[..RespDouble.Format(hit.Number, number)]];
     }
 
-    /// <summary>Puts the hits in their order, and drops those that cannot be on the page.</summary>
+    /// <summary>Sorts the hits, and drops those that cannot be on the requested page.</summary>
     private void Trim()
     {
         if (question.Query.Nearest is not null)
@@ -182,9 +184,13 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
         if (!_options.ExplainsScores)
             return;
         to.ArrayHeader(2);
-        to.SimpleString(string.Create(CultureInfo.InvariantCulture, $"{question.Query.Options.Scorer}: document score {hit.Figures[0]}, length {hit.Figures[1]}"));
+        to.SimpleString(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{question.Query.Options.Scorer}: document score {hit.Figures[0]}, length {hit.Figures[1]}"));
         to.ArrayHeader(hit.Figures.Length - 2);
         for (int index = 2; index < hit.Figures.Length; index++)
-            to.SimpleString(string.Create(CultureInfo.InvariantCulture, $"word {index - 1}: frequency {hit.Figures[index]}, weight {question.Query.Scored[index - 2].Weight}"));
+            to.SimpleString(string.Create(
+                CultureInfo.InvariantCulture,
+                $"word {index - 1}: frequency {hit.Figures[index]}, weight {question.Query.Scored[index - 2].Weight}"));
     }
 }

@@ -7,7 +7,7 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
-/// <summary>FT.SEARCH: the count of the matches, and a page of the best.</summary>
+/// <summary>A parsed FT.SEARCH command, which returns the number of matches and one page of the top results.</summary>
 public sealed class SearchQuery : IndexQuery
 {
     private SearchQuery(Query query, SearchOptions options, SearchLimits limits)
@@ -24,9 +24,10 @@ public sealed class SearchQuery : IndexQuery
     /// <summary>The fields that the reply leaves out although the hits have them.</summary>
     internal WordSet? Omitted { get; private init; }
 
-    /// <summary>Reads a whole FT.SEARCH, or the FT.PROFILE of one.</summary>
+    /// <summary>Parses an FT.SEARCH or FT.PROFILE SEARCH command.</summary>
     public static bool TryParse(
-        IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
 
     public override Partial NewPartial() => new SearchPartial(this);

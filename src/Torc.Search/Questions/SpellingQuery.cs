@@ -11,8 +11,9 @@ using Torc.Search.Words;
 namespace Torc.Search.Questions;
 
 /// <summary>
-/// FT.SPELLCHECK: for each word of a query that no document has, the words near it, each with the share of the documents that have it.
-/// It runs as a query of all documents with an optional fuzzy clause for each word.
+/// Implements FT.SPELLCHECK. For each query word that no document contains, it suggests words within an edit distance,
+/// scored by the fraction of documents that contain them. It runs as a match-all query with an optional fuzzy clause
+/// for each word.
 /// </summary>
 public sealed class SpellingQuery : IndexQuery
 {
@@ -25,7 +26,8 @@ public sealed class SpellingQuery : IndexQuery
         : base(query) => _words = words;
 
     public static bool TryParse(
-        IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
 
     public override Partial NewPartial() => new Suggestions(_words);
@@ -72,7 +74,9 @@ public sealed class SpellingQuery : IndexQuery
     {
         public long Documents { get; set; }
 
-        /// <summary>For each word: the words near it, itself included, and how many documents have each.</summary>
+        /// <summary>
+        /// For each query word, the document count of every similar word, including the query word itself.
+        /// </summary>
         public Dictionary<byte[], long>[] Near { get; } = [.. words.Select(_ => new Dictionary<byte[], long>(BytesComparer.Instance))];
 
         public override void Encode(ByteWriter to)

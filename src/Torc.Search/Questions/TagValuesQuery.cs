@@ -8,7 +8,10 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Questions;
 
-/// <summary>FT.TAGVALS. It goes through the documents and not the tags, so that those of expired documents and of other partitions are left out.</summary>
+/// <summary>
+/// Implements FT.TAGVALS. It scans the documents instead of the tag dictionary, in order to omit tags that occur only
+/// in expired documents or in other partitions.
+/// </summary>
 public sealed class TagValuesQuery : IndexQuery
 {
     private const int BytesPerTag = 56;
@@ -19,7 +22,8 @@ public sealed class TagValuesQuery : IndexQuery
         : base(Query.All(definition)) => _field = field;
 
     public static bool TryParse(
-        IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(
             () =>
             {

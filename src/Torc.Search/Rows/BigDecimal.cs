@@ -10,7 +10,10 @@ namespace Torc.Search.Rows;
 /// </summary>
 public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
 {
-    /// <summary>On each side of the point. It bounds the time of one operation, which nothing interrupts.</summary>
+    /// <summary>
+    /// The digit limit on each side of the decimal point. It bounds the time of an operation, which cannot be
+    /// interrupted.
+    /// </summary>
     public const int DigitsMax = 2_000;
 
     private static readonly BigInteger[] SmallPowers =

@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Search.Rows;
 
-/// <summary>The numbers are sent.</summary>
+/// <summary>The type of a <see cref="Cell"/>. The numeric values are part of the wire format.</summary>
 public enum CellKind : byte
 {
     Null = 0,
@@ -11,19 +11,19 @@ public enum CellKind : byte
     Text = 3,
     Bytes = 4,
 
-    /// <summary>An exact number in the form of <see cref="DecimalText"/>. From cluster level 7.</summary>
+    /// <summary>An exact number in the form of <see cref="DecimalText"/>. Requires cluster level 7.</summary>
     Decimal = 5,
 }
 
 /// <summary>
-/// One value of a table's row. A row is its cells, one behind the other.
+/// One column value of a SQL row. A row is the concatenation of its cells, each of which is encoded as:
 /// <code>
 /// | kind u8 | nothing, 8 bytes of a number, or a blob |
 /// </code>
 /// </summary>
 public readonly ref struct Cell
 {
-    /// <summary>Up to here a double holds every whole number.</summary>
+    /// <summary>A double represents every integer up to this magnitude exactly.</summary>
     public const double ExactMax = 1L << 53;
 
     private readonly long _bits;
@@ -44,7 +44,7 @@ public readonly ref struct Cell
 
     public long Integer => _bits;
 
-    /// <summary>Of either kind of number.</summary>
+    /// <summary>The value of an integer or real cell as a double.</summary>
     public double Real => Kind == CellKind.Integer ? _bits : BitConverter.Int64BitsToDouble(_bits);
 
     public static Cell Of(long integer) => new(CellKind.Integer, integer, default);
@@ -52,7 +52,9 @@ public readonly ref struct Cell
     public static Cell Of(double real) =>
         double.IsNaN(real) ? default : new(CellKind.Real, BitConverter.DoubleToInt64Bits(real), default);
 
-    /// <summary>A whole number as an integer: so equal numbers have equal bytes.</summary>
+    /// <summary>
+    /// Creates an integer cell if the number is integral, so that equal numbers have the same encoding.
+    /// </summary>
     public static Cell OfNumber(double number) => double.IsInteger(number) && Math.Abs(number) <= ExactMax ? Of((long)number) : Of(number);
 
     public static Cell OfText(ReadOnlySpan<byte> text) => new(CellKind.Text, 0, text);
@@ -68,7 +70,7 @@ public readonly ref struct Cell
         _ => default,
     };
 
-    /// <summary>The cell at a place of a row.</summary>
+    /// <summary>Returns the cell at a column index of an encoded row.</summary>
     public static Cell At(ReadOnlySpan<byte> row, int place = 0)
     {
         var cells = new ByteReader(row);
@@ -78,7 +80,8 @@ public readonly ref struct Cell
     }
 
     /// <summary>
-    /// Numbers by value, and before texts; texts by their bytes. Decimals compare only with decimals.
+    /// Orders numbers by value and text by its bytes, with numbers before text. A decimal is compared by value only
+    /// with another decimal.
     /// </summary>
     public static int Compare(scoped in Cell one, scoped in Cell other) =>
         one.Kind == CellKind.Integer && other.Kind == CellKind.Integer ? one._bits.CompareTo(other._bits)

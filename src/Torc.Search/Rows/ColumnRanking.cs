@@ -14,7 +14,7 @@ internal sealed class ColumnRanking : IRanking
     /// <summary>Covers the rounding errors of converting a value to a double.</summary>
     private const double RelativeSlack = 1e-15;
 
-    /// <summary>Up to here, seconds in a double tell all microseconds apart.</summary>
+    /// <summary>Up to this many seconds, a double has microsecond precision.</summary>
     private const double PreciseSecondsMax = 4e9;
 
     private readonly FirstRows _first;
@@ -96,7 +96,10 @@ internal sealed class ColumnRanking : IRanking
 
     private bool StartsWithNull(in Extremes range) => _by.AreNullsFirst && HasNull(range);
 
-    /// <summary>False if a document may read as something other than the index holds, such as 2.5 as null.</summary>
+    /// <summary>
+    /// Whether the bounds are reliable. They are not if SQL may read a value differently from the index, for example
+    /// 2.5 as null in an integer column.
+    /// </summary>
     private bool IsOrdered(in Extremes range) =>
         !range.Has(_column.Reading == Reading.Integer ? Oddities.Unindexed | Oddities.Fraction : Oddities.Unindexed)
         && (!range.HasNumbers || (IsReadable(range.Min) && IsReadable(range.Max)));

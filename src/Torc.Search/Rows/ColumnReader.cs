@@ -6,7 +6,9 @@ using Torc.Search.Documents;
 
 namespace Torc.Search.Rows;
 
-/// <summary>Takes the columns of a scan out of keys and documents. A cell is valid until the next one is read.</summary>
+/// <summary>
+/// Extracts the column values (cells) of a SQL scan from keys and documents. A cell is valid until the next read.
+/// </summary>
 internal sealed class ColumnReader
 {
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
@@ -16,7 +18,7 @@ internal sealed class ColumnReader
     private readonly ByteWriter _selected = new(), _text = new();
     private readonly PathWork _work = new();
 
-    /// <exception cref="SearchException">A path is none.</exception>
+    /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
     public ColumnReader(RowScan scan)
     {
         _scan = scan;
@@ -28,11 +30,15 @@ internal sealed class ColumnReader
     /// <summary>The fields of a hash that the columns need, or null for all.</summary>
     public byte[][]? FieldsRead { get; }
 
-    /// <summary>Whether the last cell came from a value that the checks of the scan refuse.</summary>
+    /// <summary>
+    /// Whether the last value read does not fit its column type, according to the scan's type checks.
+    /// </summary>
     public bool IsMisfit { get; private set; }
 
-    /// <summary>The columns of a document are read from the first on.</summary>
-    /// <exception cref="SearchException">Its paths take too long on it.</exception>
+    /// <summary>
+    /// Reads one column. Column 0 of a document must be read first, because that resets the JSONPath budget.
+    /// </summary>
+    /// <exception cref="SearchException">The JSONPaths exceed their work budget on this document.</exception>
     public Cell Read(int place, ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
         RowColumn column = _scan.Columns[place];
@@ -93,7 +99,10 @@ internal sealed class ColumnReader
         return cell;
     }
 
-    /// <summary>As in an index, an array is several values. A text has them all, another type the first.</summary>
+    /// <summary>
+    /// Converts a JSON value to a cell. As in an index, an array counts as several values: a text column gets the
+    /// entire array, and other types get the first element.
+    /// </summary>
     private static Cell FromValue(ReadOnlySpan<byte> value, RowColumn column, ByteWriter unescaped)
     {
         Reading reading = column.Reading;

@@ -10,7 +10,7 @@ namespace Torc.Search.Rows;
 /// </summary>
 public static class DecimalText
 {
-    /// <summary>The room that <see cref="Write"/> needs.</summary>
+    /// <summary>The buffer size that <see cref="Write"/> needs.</summary>
     public const int SmallBytesMax = 24;
 
     private const int SmallDigitsMax = 18;

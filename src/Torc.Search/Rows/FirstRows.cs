@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Search.Rows;
 
-/// <summary>The first rows by an order, in a heap with the last of them on top.</summary>
+/// <summary>Keeps the top rows for ORDER BY with LIMIT, in a heap whose root is the row that sorts last.</summary>
 internal sealed class FirstRows : IComparer<byte[]>
 {
     private const int BytesOfEntry = 48;
@@ -28,10 +28,11 @@ internal sealed class FirstRows : IComparer<byte[]>
         Bytes += kept.Length + BytesOfEntry;
     }
 
-    /// <summary>No row that has this in the first column of the order is among the first.</summary>
-    public bool Excludes(in Cell first) => _rows.Count >= _limit && (_rows.Count == 0 || Compare(first, Cell.At(_rows.Peek(), _order[0].Column), _order[0]) > 0);
+    /// <summary>Whether every row with this value in the first sort column falls outside the limit.</summary>
+    public bool Excludes(in Cell first) => _rows.Count >= _limit
+        && (_rows.Count == 0 || Compare(first, Cell.At(_rows.Peek(), _order[0].Column), _order[0]) > 0);
 
-    /// <summary>The first order column of the last row, once there are as many rows as the limit allows.</summary>
+    /// <summary>Gets the last row's value in the first sort column. Returns false until the heap is full.</summary>
     public bool TryGetLast(out Cell last)
     {
         bool isFull = _rows.Count >= _limit && _rows.Count > 0;

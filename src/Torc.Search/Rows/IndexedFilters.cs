@@ -5,10 +5,13 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Rows;
 
-/// <summary>What an index can do for the filters of a scan. Its clauses let through at least the rows that a filter accepts; the filter itself has the last word.</summary>
+/// <summary>
+/// Translates the filters of a SQL scan into index query clauses. The clauses may match extra rows, so each filter is
+/// still applied to the results.
+/// </summary>
 public static class IndexedFilters
 {
-    /// <summary>With more, to look at each row is quicker.</summary>
+    /// <summary>The limits on IN lists. For a longer list, testing each row is faster than using the index.</summary>
     private const int RangesMax = 16, TagsMax = 1_024;
 
     /// <summary>Covers the rounding errors of converting a bound to a double.</summary>
@@ -16,9 +19,12 @@ public static class IndexedFilters
 
     public static bool Serves(IndexDefinition index, RowColumn column, RowFilter filter) => ClauseOf(index, column, filter) is not null;
 
-    /// <summary>The field of the index that has a column's values in memory; null when the document has to be read.</summary>
+    /// <summary>
+    /// Returns the index field that stores a column's values in memory, or null if the document must be read.
+    /// </summary>
     public static Field? KeptField(IndexDefinition index, RowColumn column) => column.Origin != Origin.Field || column.Reading == Reading.Json ? null
-        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsKept && (field.Type != FieldType.Numeric || StoredValues.IsOfNumbers(column.Reading)));
+        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsKept
+            && (field.Type != FieldType.Numeric || StoredValues.IsOfNumbers(column.Reading)));
 
     internal static Query QueryOf(IndexDefinition index, RowScan scan)
     {
@@ -40,7 +46,8 @@ public static class IndexedFilters
     {
         { IsIndexed: true, Type: FieldType.Numeric } field when Array.TrueForAll(filter.Values, IsNumber) =>
             OfNumbers(field, column, filter),
-        { IsIndexed: true, Type: FieldType.Tag } field when column.Reading == Reading.Text && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => OfTags(field, filter),
+        { IsIndexed: true, Type: FieldType.Tag } field when column.Reading == Reading.Text
+            && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => OfTags(field, filter),
         _ => null,
     };
 
@@ -70,7 +77,10 @@ public static class IndexedFilters
         };
     }
 
-    /// <summary>A text is no single tag when it is empty, has a separator, or stands for several values of JSON.</summary>
+    /// <summary>
+    /// Builds the tag clause for an IN list. Returns null if a value is not a single tag, because it is empty, contains
+    /// the separator, or may be a JSON array.
+    /// </summary>
     private static Clause? OfTags(Field field, RowFilter filter)
     {
         List<Clause> terms = [];

@@ -3,25 +3,33 @@ using Torc.Search.Definitions;
 
 namespace Torc.Search.Rows;
 
-/// <summary>Which misfits fail a scan instead of reading as null. The numbers are sent.</summary>
+/// <summary>
+/// Selects the type mismatches that fail a SQL scan instead of reading as null. The numeric values are part of the wire
+/// format.
+/// </summary>
 [Flags]
 public enum TypeChecks : byte
 {
     None = 0,
 
-    /// <summary>The statement changes data, so a misfit in a row that meets the filters is an error.</summary>
+    /// <summary>The statement modifies data, so a mismatch in a row that passes the filters is an error.</summary>
     ForChange = 1,
 
-    /// <summary>The types are guessed, so a misfit is an error unless another column rules its row out.</summary>
+    /// <summary>
+    /// The column types are inferred, so a mismatch is an error unless a filter on another column excludes the row.
+    /// </summary>
     Guessed = 2,
 
     /// <summary>
-    /// The rows decide what happens to other rows, as in NOT IN, so a filter on a misfit must not rule out its row.
+    /// The scanned rows determine the outcome for other rows, as in a NOT IN subquery, so a filter on a mismatched
+    /// value must not silently exclude its row.
     /// </summary>
     Deciding = 4,
 }
 
-/// <summary>A misfit is a stored value that does not fit the type of its column, such as "n/a" as an integer.</summary>
+/// <summary>
+/// Detects and reports stored values that do not fit their column type, such as "n/a" in an integer column.
+/// </summary>
 public static class Misfits
 {
     /// <summary>The start of the error, by which SQL recognizes it in a shard's reply.</summary>

@@ -14,16 +14,22 @@ public enum Comparison : byte
     IsNotNull = 7,
 }
 
-/// <summary>A condition on one column, as SQL means it: a null meets none but <see cref="Comparison.IsNull"/>.</summary>
-/// <param name="Values">Encoded cells that are not null, in ascending order. One for a bound.</param>
+/// <summary>
+/// A condition on one column, with SQL semantics: a null satisfies only <see cref="Comparison.IsNull"/>.
+/// </summary>
+/// <param name="Values">
+/// The non-null operands as encoded cells, in ascending order. An inequality has exactly one.
+/// </param>
 public sealed record RowFilter(int Column, Comparison Comparison, byte[][] Values)
 {
-    /// <summary>Of one filter.</summary>
+    /// <summary>The maximum number of values in one filter.</summary>
     public const int ValuesMax = 100_000;
 
-    internal bool IsSound => Comparison is Comparison.In or Comparison.NotIn or Comparison.IsNull or Comparison.IsNotNull || (Enum.IsDefined(Comparison) && Values.Length == 1);
+    internal bool IsSound =>
+        Comparison is Comparison.In or Comparison.NotIn or Comparison.IsNull or Comparison.IsNotNull
+        || (Enum.IsDefined(Comparison) && Values.Length == 1);
 
-    /// <summary>Of values in any order.</summary>
+    /// <summary>Creates a filter from unsorted values.</summary>
     public static RowFilter Of(int column, Comparison comparison, IEnumerable<byte[]> values) =>
         new(column, comparison, [.. values.Order(Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.At(one), Cell.At(other))))]);
 

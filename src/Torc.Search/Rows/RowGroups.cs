@@ -4,12 +4,18 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Rows;
 
-/// <summary>The sums of rows that have the same cells in their shown columns.</summary>
+/// <summary>
+/// Computes partial GROUP BY aggregates for a SQL scan. A group may be emitted more than once, because the receiver
+/// combines the partial aggregates.
+/// </summary>
 internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
 {
     private const int BytesOfTotal = 56, BytesOfDecimalSum = 56;
 
-    /// <summary>With more groups, of which most have one row, to look for a row's group costs more than it saves.</summary>
+    /// <summary>
+    /// Grouping stops above this many groups if most have a single row, because the lookups then cost more than they
+    /// save.
+    /// </summary>
     private const int LoneGroupsMax = 16_384;
 
     private readonly RowSum[] _sums = [.. sums];
@@ -19,10 +25,12 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
 
     public long Bytes => _groups.Bytes + ((long)_groups.Count * _sums.Length * BytesOfTotal) + _heldBytes;
 
-    /// <param name="group">The shown cells.</param>
-    /// <param name="row">All cells.</param>
-    /// <param name="starts">Where each begins, and where the last ends.</param>
-    /// <param name="lone">Gets the row as a group of its own, when rows are not grouped any more.</param>
+    /// <param name="group">The encoded values of the grouping columns.</param>
+    /// <param name="row">The encoded values of all columns.</param>
+    /// <param name="starts">The offset of each value in the row, followed by the end offset of the last.</param>
+    /// <param name="lone">
+    /// Receives groups that are emitted immediately, such as single rows after grouping has stopped.
+    /// </param>
     public void Add(ReadOnlySpan<byte> group, ReadOnlySpan<byte> row, int[] starts, ByteWriter lone)
     {
         if (_groups.Count > LoneGroupsMax && _groups.Count * 10L > _rows * 9)
@@ -57,13 +65,18 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
             foreach (RowSum sum in _sums)
             {
                 Total total = _totals[next++];
-                Cell cell = sum.Summing <= Summing.Count ? Cell.Of(total.Count) : total.Count == 0 ? default : sum.Summing == Summing.Sum ? total.Sum : Cell.At(total.Extreme);
+                Cell cell = sum.Summing <= Summing.Count ? Cell.Of(total.Count)
+                    : total.Count == 0 ? default
+                    : sum.Summing == Summing.Sum ? total.Sum
+                    : Cell.At(total.Extreme);
                 cell.Write(to);
             }
         }
     }
 
-    /// <summary>Where a term cannot be added, part of the sum leaves as a group of its own.</summary>
+    /// <summary>
+    /// Adds a term to a sum. If that fails, for example on overflow, a partial sum is emitted as a separate row.
+    /// </summary>
     private void AddTerm(ref Total total, in Cell term, ReadOnlySpan<byte> group, int place, ByteWriter lone)
     {
         if (term.Kind == CellKind.Decimal)
@@ -107,7 +120,10 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
         encoded.CopyTo(extreme);
     }
 
-    /// <summary>Integers and decimals add up exactly, and doubles with Neumaier's correction.</summary>
+    /// <summary>
+    /// The state of one aggregate. Integers and decimals are summed exactly, and doubles with Neumaier's compensated
+    /// summation.
+    /// </summary>
     private struct Total
     {
         public long Count, Whole;

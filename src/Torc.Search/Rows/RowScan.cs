@@ -4,46 +4,50 @@ using Torc.Search.Definitions;
 
 namespace Torc.Search.Rows;
 
-/// <summary>Where a column has its value from. The numbers are sent, as are those of the other choices of a scan.</summary>
+/// <summary>
+/// The source of a column's value. The numeric values of all enums in this file are part of the wire format.
+/// </summary>
 public enum Origin : byte
 {
     /// <summary>A field of a hash, or a JSONPath.</summary>
     Field = 0,
 
-    /// <summary>What follows the prefix.</summary>
+    /// <summary>The key without the table's prefix.</summary>
     Key = 1,
     WholeKey = 2,
 
-    /// <summary>All of a string, or the pairs of a hash as an object of JSON.</summary>
+    /// <summary>The entire value of a string or JSON key, or all fields of a hash as a JSON object.</summary>
     Document = 3,
 
-    /// <summary>A <see cref="DocumentKind"/>.</summary>
+    /// <summary>The key's <see cref="DocumentKind"/>.</summary>
     Kind = 4,
 }
 
-/// <summary>How a stored value is read. One that cannot be read so is null.</summary>
+/// <summary>The type to which a stored value is converted. A value that cannot be converted reads as null.</summary>
 public enum Reading : byte
 {
     Text = 0,
     Integer = 1,
     Real = 2,
 
-    /// <summary>An integer where it is whole, and otherwise a double. Only earlier releases ask for it.</summary>
+    /// <summary>
+    /// An integer if the value is integral, and otherwise a double. Only earlier releases request this type.
+    /// </summary>
     Number = 3,
     Truth = 4,
 
-    /// <summary>Seconds since 1970, or a time of ISO 8601; gives microseconds.</summary>
+    /// <summary>Unix seconds or an ISO 8601 time, converted to microseconds since 1970.</summary>
     Time = 5,
     Bytes = 6,
     Json = 7,
 
-    /// <summary>An exact decimal number. From cluster level 7.</summary>
+    /// <summary>An exact decimal number. Requires cluster level 7.</summary>
     Decimal = 8,
 }
 
 public enum Summing : byte
 {
-    /// <summary>Has no column.</summary>
+    /// <summary><c>COUNT(*)</c>, which takes no column.</summary>
     Rows = 0,
     Count = 1,
     Sum = 2,
@@ -78,10 +82,11 @@ public sealed record RowSum(Summing Summing, int Column);
 public sealed record RowOrder(int Column, bool IsDescending, bool AreNullsFirst);
 
 /// <summary>
-/// What a query wants of a table's rows, to be done where they are. Each shard answers with rows of the shown columns. With sums a row stands for a group, and has the sums behind
-/// its columns; a group may come more than once, and whoever asks adds those up.
+/// The part of a SQL query that is pushed down to the shards. Each shard returns rows of the output columns. If there
+/// are aggregates, each row represents a group, and its aggregates follow the output columns. A group may be returned
+/// more than once, and the caller must combine those rows.
 /// </summary>
-/// <param name="Columns">Those that are shown come first.</param>
+/// <param name="Columns">The columns to read, starting with the <paramref name="Shown"/> output columns.</param>
 public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
 {
     public const int ColumnsMax = 2 * IndexDefinition.FieldsMax;
@@ -92,7 +97,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
     /// </summary>
     public const string TooMuch = "ERR the rows are too many for one reply";
 
-    /// <summary>Of the keys that are rows; null: any.</summary>
+    /// <summary>The type of the keys that belong to the table, or null for any type.</summary>
     public DocumentKind? Kind { get; init; }
 
     public int PrefixLength { get; init; }
@@ -101,20 +106,25 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
 
     public IReadOnlyList<RowSum> Sums { get; init; } = [];
 
-    /// <summary>By shown columns. It decides which rows are within the limit, and not in which order they come.</summary>
+    /// <summary>
+    /// The sort keys, which must be output columns. They select the rows within the limit, but the rows are returned
+    /// unsorted.
+    /// </summary>
     public IReadOnlyList<RowOrder> Order { get; init; } = [];
 
     public long Limit { get; init; } = long.MaxValue;
 
-    /// <summary>Of one shard's answer.</summary>
+    /// <summary>The maximum size of one shard's reply.</summary>
     public int BytesMax { get; init; } = int.MaxValue;
 
-    /// <summary>Sent as a last byte unless there are none. Nodes below cluster level 7 refuse that byte.</summary>
+    /// <summary>
+    /// The type checks, encoded as a trailing byte if any are set. Nodes below cluster level 7 reject that byte.
+    /// </summary>
     public TypeChecks Checks { get; init; }
 
     public int Width => Shown + Sums.Count;
 
-    /// <summary>Null when the bytes are no scan.</summary>
+    /// <summary>Returns null if the bytes are not a valid scan.</summary>
     public static RowScan? Decode(ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);

@@ -4,7 +4,10 @@ using Torc.Search.Documents;
 
 namespace Torc.Search.Rows;
 
-/// <summary>Does what a scan asks with the rows that it is given. A shard has one for its rows, and whoever asks has one for rows that it read by key or has not written yet.</summary>
+/// <summary>
+/// Applies the filters, aggregates and limit of a SQL scan to a stream of rows. Each shard uses an instance for its
+/// stored rows, and the SQL session uses one for rows that it has read by key or has not written yet.
+/// </summary>
 public sealed class RowSieve
 {
     private readonly RowScan _scan;
@@ -17,7 +20,7 @@ public sealed class RowSieve
     private int _cells;
     private long _taken;
 
-    /// <exception cref="SearchException">A path is none.</exception>
+    /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
     public RowSieve(RowScan scan)
     {
         (_scan, _filters, Columns) = (scan, [.. scan.Filters], new ColumnReader(scan));
@@ -26,17 +29,17 @@ public sealed class RowSieve
         _starts = new int[scan.Columns.Count + 1];
     }
 
-    /// <summary>Whether they met the filters or not.</summary>
+    /// <summary>The number of rows examined, including those that the filters rejected.</summary>
     public long RowsRead { get; private set; }
 
-    /// <summary>No further row changes the answer.</summary>
+    /// <summary>Whether the limit is reached, so that further rows cannot change the result.</summary>
     public bool IsFull => _taken >= _scan.Limit;
 
     public bool HasTooMuch => _rows.Length + (_groups?.Bytes ?? _first?.Bytes ?? 0) > _scan.BytesMax;
 
     internal ColumnReader Columns { get; }
 
-    /// <exception cref="SearchException">The row has a value that the scan's checks refuse.</exception>
+    /// <exception cref="SearchException">The row has a value that fails the scan's type checks.</exception>
     public void Add(ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
         BeginRow();
@@ -62,7 +65,10 @@ public sealed class RowSieve
         _first?.Write(to);
     }
 
-    /// <summary>Counts a row as read if its cell in the first column of the order shows that it is beyond the limit.</summary>
+    /// <summary>
+    /// Returns true, and counts the row as read, if its value in the first sort column already puts it outside the
+    /// limit.
+    /// </summary>
     internal bool TryPassOver(in Cell first)
     {
         bool isBeyond = _first?.Excludes(first) == true;
@@ -70,10 +76,12 @@ public sealed class RowSieve
         return isBeyond;
     }
 
-    /// <summary>Only for a scan with an order and without sums.</summary>
+    /// <summary>
+    /// Creates the ranking for an ordered index scan. The scan must have sort keys and no aggregates.
+    /// </summary>
     internal ColumnRanking NewRanking() => new(_scan, _first!);
 
-    /// <summary>For a row that is given cell by cell. It forgets one that was begun and not ended.</summary>
+    /// <summary>Starts a row whose values are added one by one, and discards any unfinished row.</summary>
     public void BeginRow()
     {
         _row.Clear();
@@ -111,7 +119,9 @@ public sealed class RowSieve
         }
     }
 
-    /// <summary>Whether a filter on this column may treat a misfit as null, and so rule out its row.</summary>
+    /// <summary>
+    /// Whether a filter on this column may treat a value of the wrong type as null, and so exclude its row.
+    /// </summary>
     private bool FiltersMisfits(int column) =>
         (_scan.Checks & TypeChecks.Deciding) == 0 && !Misfits.IsGuess(_scan, _scan.Columns[column].Reading);
 

@@ -8,18 +8,25 @@ using Torc.Search.Running;
 
 namespace Torc.Search.Rows;
 
-/// <summary>A scan of the documents of an index. Its partial is the number of rows that were read (i64), then the rows. Partials are handed on as they are.</summary>
+/// <summary>
+/// A SQL scan over the documents of an index. A shard's partial result is the number of rows read (i64), followed by
+/// the rows. Partial results are passed to the SQL layer without being merged.
+/// </summary>
 public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQuery(IndexedFilters.QueryOf(definition, scan))
 {
-    /// <summary>The place of the scan among the arguments of the command.</summary>
+    /// <summary>The index of the command argument that contains the encoded scan.</summary>
     public const int ScanAt = 3;
 
     public const string NoScan = "ERR invalid row scan: this command is internal to SQL, use TORC.SQL instead";
 
-    public static bool TryParse(IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => new RowsQuery(definition, Checked(command[ScanAt], limits) with { Kind = definition.On }), out question, out error);
+    public static bool TryParse(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(
+            () => new RowsQuery(definition, Checked(command[ScanAt], limits) with { Kind = definition.On }),
+            out question, out error);
 
-    /// <exception cref="SearchException">The bytes are no scan.</exception>
+    /// <exception cref="SearchException">The bytes are not a valid scan.</exception>
     public static RowScan Checked(ReadOnlySpan<byte> bytes, SearchLimits limits)
     {
         RowScan scan = RowScan.Decode(bytes) ?? throw new SearchException(NoScan);
@@ -64,7 +71,9 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
             throw new InvariantException("partial results of a row scan cannot be written as a reply");
     }
 
-    /// <summary>What the part keeps costs no read of the document.</summary>
+    /// <summary>
+    /// Builds rows from the values stored in the index, and reads a document only if those are not enough.
+    /// </summary>
     private sealed class Sifting(IndexDefinition definition, RowScan scan) : Collector
     {
         private const int WorkOfCell = 3;
@@ -107,7 +116,10 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
             && _numbers.TryRead(matches, id, field, _columns[_firstOfOrder], out Cell first)
             && _sieve.TryPassOver(first);
 
-        /// <summary>Only the row has an unindexed value, and shows whether a value passes the scan's checks.</summary>
+        /// <summary>
+        /// Whether the document must be read, either because its value is not indexed or to apply the scan's type
+        /// checks.
+        /// </summary>
         private bool NeedsRow(int id, Field field, Reading reading, Matches matches) =>
             matches.Contents.Fields[field.Number].Unindexed.Contains(id)
             || (scan.Checks != TypeChecks.None && reading != Reading.Text && !IsSound(id, field, reading, matches));

@@ -12,10 +12,10 @@ public static class StoredValues
 
     private const int TimeBytesMax = 40;
 
-    /// <summary>Up to this many seconds from 1970, a double tells microseconds apart.</summary>
+    /// <summary>Up to this many seconds from 1970, a double has microsecond precision.</summary>
     public const double ExactSecondsMax = 1L << 32;
 
-    /// <summary>The years 1 to 9999.</summary>
+    /// <summary>The range of the years 1 to 9999, in Unix seconds.</summary>
     private const long SecondsMin = -62_135_596_800, SecondsEnd = 253_402_300_800;
 
     public static Cell Read(ReadOnlySpan<byte> text, RowColumn column) =>
@@ -36,7 +36,9 @@ public static class StoredValues
         _ => default,
     };
 
-    /// <summary>For a reading that <see cref="IsOfNumbers"/>. A decimal is only approximated here.</summary>
+    /// <summary>
+    /// Converts a double to a type for which <see cref="IsOfNumbers"/> is true. A decimal is only approximated.
+    /// </summary>
     public static Cell Read(double number, Reading reading) => reading switch
     {
         Reading.Real or Reading.Decimal => Cell.Of(number),

@@ -7,38 +7,46 @@ using Torc.Search.Queries;
 
 namespace Torc.Search.Running;
 
-/// <summary>What one run may take. The names in brackets are the settings that its errors name.</summary>
+/// <summary>
+/// The resource limits of a query on one shard. Error messages name the settings that are given in parentheses.
+/// </summary>
 public sealed record SearchLimits
 {
     public static readonly SearchLimits Default = new();
 
-    /// <summary>Documents that match (<c>search-documents-max</c>).</summary>
+    /// <summary>The maximum number of matching documents (<c>search-documents-max</c>).</summary>
     public long DocumentsReadMax { get; init; } = 100_000_000;
 
-    /// <summary>(<c>search-memory-max</c>)</summary>
+    /// <summary>The maximum memory use (<c>search-memory-max</c>).</summary>
     public long MemoryBytesMax { get; init; } = 256L * 1024 * 1024;
 
-    /// <summary>The offset and the count of LIMIT together, and the K of KNN (<c>search-results-max</c>).</summary>
+    /// <summary>
+    /// The maximum for the offset plus the count of LIMIT, and for the K of KNN (<c>search-results-max</c>).
+    /// </summary>
     public int ResultsMax { get; init; } = 100_000;
 
-    /// <summary>Of one GROUPBY (<c>search-groups-max</c>).</summary>
+    /// <summary>The maximum number of groups in one GROUPBY (<c>search-groups-max</c>).</summary>
     public int GroupsMax { get; init; } = 1_000_000;
 
     /// <summary>
-    /// False below cluster level 7. Older nodes group DIALECT 1 like dialect 2 and take tag parameters literally, and
-    /// all nodes must read a query alike, or their partials would answer different queries.
+    /// False below cluster level 7, the feature version that all nodes support. Older nodes parse DIALECT 1 with the
+    /// precedence of dialect 2 and take tag parameters literally. All nodes must parse a query identically, or their
+    /// partial results would answer different queries.
     /// </summary>
     public bool HasLevel7Syntax { get; init; } = true;
 
-    internal SearchException TooManyResults() => new($"ERR The query asks for more than {ResultsMax} results (search-results-max): narrow it, or use FT.AGGREGATE WITHCURSOR");
+    internal SearchException TooManyResults() => new(
+        $"ERR The query asks for more than {ResultsMax} results (search-results-max): "
+        + "narrow it, or use FT.AGGREGATE WITHCURSOR");
 }
 
-/// <param name="NowMs">Documents that expire by then are not seen.</param>
+/// <param name="NowMs">The time of the query. Documents that have expired by this time are ignored.</param>
 public sealed record RunScope(PartitionSet Partitions, long NowMs, SearchLimits Limits, bool WantsDigests = false);
 
 /// <summary>
-/// A parsed command: a query, and what to make of its matches. Immutable. It is run on parts whose partitions do not overlap;
-/// each run gives a <see cref="Partial"/>, and all of them merged are the reply.
+/// An immutable parsed search command: a query, and the processing of its matches. It runs on the local indexes of
+/// several shards, over disjoint sets of partitions. Each run produces a <see cref="Partial"/>, and these are merged
+/// into the reply.
 /// </summary>
 public abstract class IndexQuery(Query query)
 {
@@ -48,10 +56,12 @@ public abstract class IndexQuery(Query query)
 
     public long? TimeoutMs => Query.Options.TimeoutMs;
 
-    /// <summary>False for a question that is to be answered however many documents there are.</summary>
+    /// <summary>Whether <see cref="SearchLimits.DocumentsReadMax"/> applies to this command.</summary>
     internal virtual bool CountsDocuments => true;
 
-    /// <summary>False for a question about all documents that KNN chooses from.</summary>
+    /// <summary>
+    /// False if the command needs all documents that pass a KNN query's filter, instead of only the nearest.
+    /// </summary>
     internal virtual bool TakesNearest => true;
 
     /// <summary>
@@ -63,16 +73,20 @@ public abstract class IndexQuery(Query query)
 
     public PartRun Start(IndexPart part, RunScope scope) => new(this, part, scope, true);
 
-    /// <summary>A run that gives only digests. Its result is empty.</summary>
+    /// <summary>
+    /// Starts a run that only computes the digests by which replicas compare their matches. Its result is empty.
+    /// </summary>
     public PartRun StartDigests(IndexPart part, RunScope scope) => new(this, part, scope with { WantsDigests = true }, false);
 
-    /// <summary>The result over no documents.</summary>
+    /// <summary>Creates an empty partial result.</summary>
     public abstract Partial NewPartial();
 
-    /// <summary>Null when the bytes are no partial of this question.</summary>
+    /// <summary>Decodes a partial result of this command. Returns null if the bytes are invalid.</summary>
     public abstract Partial? Decode(ReadOnlySpan<byte> bytes);
 
-    /// <summary>The ordered index by which only the first matches are wanted, if there is one.</summary>
+    /// <summary>
+    /// Returns an ordered index that can find the top matches without a full scan, or null if none applies.
+    /// </summary>
     internal virtual OrderedIndex? OrderIn(PartContents contents) => null;
 
     internal virtual IndexQuery WithStrictFields() => this;
@@ -80,34 +94,38 @@ public abstract class IndexQuery(Query query)
     protected internal abstract Collector NewCollector();
 }
 
-/// <summary>The result of a question over some partitions.</summary>
+/// <summary>The partial result of a search command over some partitions.</summary>
 public abstract class Partial
 {
     public abstract void Encode(ByteWriter to);
 
-    /// <summary>Adds the result over other partitions, which is not to be used again.</summary>
+    /// <summary>Merges in the result of other partitions. The argument must not be used afterward.</summary>
     public abstract void Merge(Partial other);
 
     public abstract void WriteReply(ByteWriter to, RespProtocol protocol);
 }
 
-/// <summary>Makes a partial of the matches of one run. It may throw a <see cref="SearchException"/>, which ends the run.</summary>
+/// <summary>
+/// Builds a partial result from the matches of one run, which executes in steps of bounded work. A collector may throw
+/// a <see cref="SearchException"/> to fail the run.
+/// </summary>
 public abstract class Collector
 {
     public abstract Partial Result { get; }
 
-    /// <summary>It wants no more documents.</summary>
+    /// <summary>Whether the collector needs no more documents.</summary>
     public virtual bool IsFull => false;
 
     /// <summary>Required if <see cref="IndexQuery.OrderIn"/> returns an index.</summary>
     internal virtual IRanking? NewRanking() => null;
 
     /// <summary>
-    /// Takes the first of these documents, and returns how many. It takes fewer when a read says "not now", and may when the step is spent;
-    /// the others come again. The numbers are good until the end of the call.
+    /// Consumes documents from the start of the span, and returns their count. It must stop early if a disk read is
+    /// pending, and may stop when the step's work budget is spent. The remaining documents are offered again later. The
+    /// IDs are valid only during the call.
     /// </summary>
     public abstract int Take(ReadOnlySpan<int> ids, Matches matches);
 
-    /// <summary>After the last document. False: it is to be called again in the next step.</summary>
+    /// <summary>Called after the last document. Returns false if it must be called again in the next step.</summary>
     public virtual bool Finish(Matches matches) => true;
 }

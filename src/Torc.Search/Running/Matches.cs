@@ -8,7 +8,10 @@ using Torc.Search.Vectors;
 
 namespace Torc.Search.Running;
 
-/// <summary>What a collector can learn of the documents that it is given, and the account of its run. Spans are good until the end of the step.</summary>
+/// <summary>
+/// Gives a collector access to the matching documents and to the query's work and memory budgets. A query runs in short
+/// steps between which the index may change, so returned spans are valid only during the current step.
+/// </summary>
 public sealed class Matches
 {
     private const int WorkOfRead = 60;
@@ -33,10 +36,10 @@ public sealed class Matches
     /// <inheritdoc cref="RunScope.NowMs"/>
     internal long NowMs { get; }
 
-    /// <summary>The step has done its work.</summary>
+    /// <summary>Whether the current step has used up its work budget.</summary>
     public bool IsSpent => _allowance.IsSpent;
 
-    /// <summary>While it is the same, a <see cref="Code"/> stands for the same text.</summary>
+    /// <summary>As long as this value is unchanged, each <see cref="Code"/> identifies the same text.</summary>
     public long CodesEpoch
     {
         get
@@ -66,7 +69,10 @@ public sealed class Matches
 
     public DocumentVersion Version(int id) => Contents.Documents.Version(id);
 
-    /// <summary>The values that the document has in a field that is kept; 0 when it is missing. The tags of one string are one value.</summary>
+    /// <summary>
+    /// Returns the number of a document's values in a field that the index stores, or 0 if the field is missing. A
+    /// string with several tags counts as one value.
+    /// </summary>
     public int Count(int id, Field field) => Contents.Fields[field.Number] switch
     {
         NumericField numeric => numeric.Numbers.Count(id),
@@ -81,10 +87,12 @@ public sealed class Matches
     /// <inheritdoc cref="NumericField.ScaleOf(int)"/>
     internal byte Scale(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).ScaleOf(id);
 
-    /// <summary>The first number of each document, or NaN.</summary>
+    /// <summary>Copies each document's first value in a NUMERIC field, or NaN if it is missing.</summary>
     public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)Contents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
 
-    /// <summary>The first value of a TAG, GEO or sortable TEXT field, as the document has it; empty when it is missing.</summary>
+    /// <summary>
+    /// The original text of the first value of a TAG, GEO or sortable TEXT field, or an empty span if it is missing.
+    /// </summary>
     public ReadOnlySpan<byte> Text(int id, Field field) => Contents.Fields[field.Number] switch
     {
         { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } kept => texts.Names[kept[0]],
@@ -92,7 +100,9 @@ public sealed class Matches
         _ => default,
     };
 
-    /// <summary>Of a TAG field with one value: a small number that stands for its text. Else -1.</summary>
+    /// <summary>
+    /// Returns a small integer that identifies the text of a single-valued TAG field, or -1 in any other case.
+    /// </summary>
     public int Code(int id, Field field)
     {
         if (Contents.Fields[field.Number] is not TagField tags)
@@ -101,10 +111,13 @@ public sealed class Matches
         return Math.Max(kept == -1 ? 2 * tags.Lists.Only(id) : 2 * kept + 1, -1);
     }
 
-    /// <summary>By what this part knows of how common words are.</summary>
+    /// <summary>Scores a document using only this shard's term statistics.</summary>
     public double Score(int id) => Scoring.Score(id);
 
-    /// <summary>From a vector of the query, by its place in <see cref="Query.DistanceNames"/>; NaN when the document has none.</summary>
+    /// <summary>
+    /// Returns the distance to the query vector with this index in <see cref="Query.DistanceNames"/>, or NaN if the
+    /// document has no vector.
+    /// </summary>
     public double Distance(int id, int which)
     {
         VectorTarget target = Query.Targets[which];
@@ -125,11 +138,11 @@ public sealed class Matches
         return read;
     }
 
-    /// <param name="work">One is about 10 ns.</param>
+    /// <param name="work">The work to charge to the current step, in units of about 10 ns.</param>
     public void Spend(int work) => _allowance.Work -= work;
 
-    /// <summary>Counts memory that the collector has taken, or given up.</summary>
-    /// <exception cref="SearchException">The run holds more than its limit.</exception>
+    /// <summary>Accounts for memory that the collector has allocated or, if the amount is negative, released.</summary>
+    /// <exception cref="SearchException">The query exceeds its memory limit.</exception>
     public void Hold(long bytes) => _allowance.Hold(bytes);
 
     internal void BeginStep(IDocumentSource source, int work)
@@ -138,7 +151,10 @@ public sealed class Matches
         _allowance.BeginStep(work);
     }
 
-    /// <summary>Keeps the documents that match now. Returns the number from which on that is not known; it is above <paramref name="first"/>.</summary>
+    /// <summary>
+    /// Removes the documents that do not match from the window. Returns the first ID that was not evaluated, which is
+    /// always greater than <paramref name="first"/>.
+    /// </summary>
     internal int Keep(Window window, int first)
     {
         _allowance.BeginWindow(first);
@@ -148,7 +164,7 @@ public sealed class Matches
         return Math.Min(_allowance.Undecided, window.End);
     }
 
-    /// <summary>For a number from an earlier step: whether it is still that key's, and matches now.</summary>
+    /// <summary>Whether a document ID from an earlier step still belongs to the same key, and still matches.</summary>
     internal bool IsMatch(int id)
     {
         var window = new Window(id & ~63, stackalloc ulong[] { 1UL << id });

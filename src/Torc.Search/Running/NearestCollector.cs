@@ -6,14 +6,16 @@ using Torc.Search.Vectors;
 namespace Torc.Search.Running;
 
 /// <summary>
-/// KNN: gives another collector only the nearest matches. Without a graph it compares them all. With one it first notes which match,
-/// and walks the graph unless they are few; what the graph does not lead to yet is compared, and so is all if the walk finds too little.
+/// Implements KNN by passing only the nearest matches to another collector. Without an HNSW graph, it compares all
+/// matches. With a graph, it first records the matches, and then searches the graph unless they are few. Vectors that
+/// are not linked into the graph yet are compared directly, and so are all matches if the graph search finds fewer than
+/// K.
 /// </summary>
 internal sealed class NearestCollector : Collector
 {
     private const int BytesPerCandidate = 48;
 
-    /// <summary>About how many nodes a walk visits for each that it keeps.</summary>
+    /// <summary>The approximate number of nodes that a graph search visits per result.</summary>
     private const int VisitsPerFound = 16;
 
     private readonly Nearest _nearest;
@@ -25,8 +27,9 @@ internal sealed class NearestCollector : Collector
     private readonly Bits? _allowed;
     private readonly Bits _compared = new();
 
-    /// <summary>The farthest is on top.</summary>
-    private readonly PriorityQueue<int, (double Distance, ulong High, ulong Low)> _best = new(Comparer<(double, ulong, ulong)>.Create((x, y) => y.CompareTo(x)));
+    /// <summary>A heap of the nearest documents so far, with the farthest of them on top.</summary>
+    private readonly PriorityQueue<int, (double Distance, ulong High, ulong Low)> _best =
+        new(Comparer<(double, ulong, ulong)>.Create((x, y) => y.CompareTo(x)));
     private IEnumerator<bool>? _finishing;
 
     public NearestCollector(Nearest nearest, Collector inner, Matches matches)
@@ -57,7 +60,9 @@ internal sealed class NearestCollector : Collector
 
     public override bool Finish(Matches matches) => !(_finishing ??= Finishing(matches).GetEnumerator()).MoveNext();
 
-    /// <summary>Yields when the step is over.</summary>
+    /// <summary>
+    /// Finds the nearest documents and passes them on. Yields whenever the query must pause until its next step.
+    /// </summary>
     private IEnumerable<bool> Finishing(Matches matches)
     {
         if (_nearest.Count > matches.Limits.ResultsMax)
@@ -80,14 +85,15 @@ internal sealed class NearestCollector : Collector
             yield return true;
     }
 
-    /// <summary>Yields wherever it can pause.</summary>
+    /// <summary>Searches the graph, and yields at every point where the search can be paused.</summary>
     private IEnumerable<bool> Search(NeighbourGraph graph, Matches matches)
     {
         Func<int, bool> admits = _allowed is null ? matches.IsMatch : _allowed.Contains;
         int breadth = Math.Max(_nearest.Breadth, _nearest.Count);
         long candidates = _allowed?.Count ?? _field.Present.Count;
 
-        // Of the nodes that a walk meets only the share that matches is kept, so it visits more the fewer match.
+        // A graph search keeps only nodes that pass the filter, so it visits more nodes the more selective the filter
+        // is.
         bool walks = candidates * (double)candidates > (double)breadth * VisitsPerFound * graph.Count;
         for (int id = walks ? graph.Unlinked.Next(0) : Paging.End; id != Paging.End; id = graph.Unlinked.Next(id + 1))
         {
@@ -116,7 +122,8 @@ internal sealed class NearestCollector : Collector
     }
 
     /// <summary>
-    /// Compares the copies of a node until the identical ones alone would fill the result. Yields whether each matched.
+    /// Compares the documents that share a graph node because their vectors are duplicates, stopping after K identical
+    /// ones. Yields whether each document passed the filter.
     /// </summary>
     private IEnumerable<bool> CompareCopies(NeighbourGraph graph, int node, Func<int, bool> admits, Matches matches)
     {
@@ -154,7 +161,8 @@ internal sealed class NearestCollector : Collector
     private void Compare(int id, Matches matches)
     {
         double distance = matches.Distance(id, 0);
-        if (double.IsNaN(distance) || (_best.Count == _nearest.Count && (!_best.TryPeek(out _, out (double Distance, ulong, ulong) worst) || distance > worst.Distance)))
+        if (double.IsNaN(distance) || (_best.Count == _nearest.Count
+            && (!_best.TryPeek(out _, out (double Distance, ulong, ulong) worst) || distance > worst.Distance)))
             return;
         DocumentVersion version = matches.Version(id);
         if (_best.Count == _nearest.Count)

@@ -3,7 +3,7 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Running;
 
-/// <summary>A collector that wants only the first documents in the order of a column.</summary>
+/// <summary>Ranks ranges of documents by their value bounds, for a query with ORDER BY and LIMIT.</summary>
 internal interface IRanking
 {
     /// <summary>
@@ -17,7 +17,7 @@ internal interface IRanking
 }
 
 /// <summary>
-/// Chooses the blocks of documents that a run visits, the most promising first. Each block is chosen at most once. The
+/// Chooses the blocks of documents that a query visits, in best-first order. Each block is chosen at most once. The
 /// index may change between calls, because bounds that were read earlier still cover every unchanged document.
 /// </summary>
 internal sealed class OrderedWalk

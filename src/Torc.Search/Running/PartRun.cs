@@ -10,19 +10,20 @@ public enum StepOutcome
 {
     More,
 
-    /// <summary>The source said "not now". Step again when it has the row.</summary>
+    /// <summary>A row is being read from disk. Run the next step when the document source has it.</summary>
     Waiting,
     Done,
     Failed,
 }
 
 /// <summary>
-/// One question on one part, in steps between which the part may change. A document that stands still is seen exactly once;
-/// one that changes is seen once or not at all, and only in a state that matches. It holds nothing but memory: to cancel it, drop it.
+/// One execution of a search command on a shard's local index. It runs in steps of bounded work, between which the
+/// index may change. An unchanged document is seen exactly once. A document that changes is seen at most once, and only
+/// in a state that matches. A run owns only memory, so it can be canceled by discarding it.
 /// </summary>
 public sealed class PartRun
 {
-    /// <summary>About 0.2 ms.</summary>
+    /// <summary>The default work budget of a step, which corresponds to about 0.2 ms.</summary>
     public const int StepWork = 20_000;
 
     private const int WorkOfWindow = 6;
@@ -57,12 +58,14 @@ public sealed class PartRun
             _digests = new ulong[part.Contents.Documents.PartitionsEnd];
     }
 
-    /// <summary>When it is done.</summary>
+    /// <summary>The partial result, which is valid once the run is done.</summary>
     public Partial Result => _collector?.Result ?? _question.NewPartial();
 
     public string? Error { get; private set; }
 
-    /// <summary>By partition, if the scope wants them; it may end before partitions that have no match.</summary>
+    /// <summary>
+    /// The digests by partition number, if they were requested. Trailing partitions without matches may be omitted.
+    /// </summary>
     public ReadOnlySpan<ulong> Digests => _digests;
 
     /// <summary>
@@ -70,13 +73,18 @@ public sealed class PartRun
     /// </summary>
     public bool IsOrdered { get; private set; }
 
-    /// <summary>Documents that matched so far. With KNN, those that its filter let through.</summary>
+    /// <summary>The number of matches so far. For KNN, this counts all documents that passed the filter.</summary>
     public long Matched { get; private set; }
 
-    /// <summary>The sum of a hash of key and version over the partition's matches: equal on replicas that agree in those.</summary>
+    /// <summary>
+    /// The sum of the hashes of key and version over a partition's matches. Replicas with the same matches have the
+    /// same digest.
+    /// </summary>
     public ulong DigestOf(int partition) => partition < _digests.Length ? _digests[partition] : 0;
 
-    /// <param name="work">One is about 10 ns. Every step gets on, however little it is.</param>
+    /// <param name="work">
+    /// The budget, in units of about 10 ns. A step makes progress however small its budget is.
+    /// </param>
     public StepOutcome Step(IDocumentSource source, int work = StepWork)
     {
         if (_matches is null || Error is not null)
@@ -129,7 +137,7 @@ public sealed class PartRun
         return false;
     }
 
-    /// <summary>False when the step ended before the documents did.</summary>
+    /// <summary>Scans the current range of IDs. Returns false if the step ended before the scan was complete.</summary>
     [SkipLocalsInit]
     private bool Scan(Matches matches)
     {

@@ -6,12 +6,13 @@ using Torc.Search.Queries;
 namespace Torc.Search.Running;
 
 /// <summary>
-/// How many documents there are, how long, and how many have each word of a query. A part ranks by its own figures.
-/// The figures of partials add up, and the hits are scored again by the sums, so that those of different parts compare.
+/// The corpus statistics for scoring: the number of documents, their total length, and the document frequency of each
+/// query word. Each shard ranks by its own statistics. The merge sums them and scores the hits again, so that scores
+/// from different shards are comparable.
 /// </summary>
 internal sealed class Rarity(Query query)
 {
-    /// <summary>BM25's k1 and b (Robertson and Zaragoza, 2009), at the values of Lucene and Redis.</summary>
+    /// <summary>BM25's k1 and b (Robertson and Zaragoza, 2009), with the values that Lucene and Redis use.</summary>
     private const double Saturation = 1.2;
     private const double LengthShare = 0.75;
 
@@ -42,7 +43,7 @@ internal sealed class Rarity(Query query)
             _having[index] = reader.ReadInt64();
     }
 
-    /// <param name="figures">As <see cref="Scoring.Measure"/> gives them.</param>
+    /// <param name="figures">The result of <see cref="Scoring.Measure"/>.</param>
     public double Score(ReadOnlySpan<float> figures)
     {
         Scorer scorer = query.Options.Scorer;
@@ -72,7 +73,7 @@ internal sealed class Rarity(Query query)
     };
 }
 
-/// <summary>Scores the documents of one run.</summary>
+/// <summary>Scores the documents that a query matches on one shard.</summary>
 internal sealed class Scoring
 {
     private readonly Matches _matches;
@@ -89,7 +90,10 @@ internal sealed class Scoring
 
     public double Score(int id) => _figures.Length == 2 ? (float)_matches.Contents.Score(id) : Rarity.Score(Measure(id));
 
-    /// <summary>The document's own score, what its frequencies are set against, and the frequency of each scored clause. Valid until the next call.</summary>
+    /// <summary>
+    /// Returns the inputs of the scoring formula: the document's base score, its norm (length or highest term
+    /// frequency), and the term frequency of each scored clause. The span is valid until the next call.
+    /// </summary>
     public ReadOnlySpan<float> Measure(int id)
     {
         IReadOnlyList<TermsMatcher> scored = _matches.Plan.Scored;

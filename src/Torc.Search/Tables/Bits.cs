@@ -2,10 +2,10 @@ using System.Numerics;
 
 namespace Torc.Search.Tables;
 
-/// <summary>A set of numbers, a bit for each.</summary>
+/// <summary>A set of non-negative integers, stored as a paged bitmap.</summary>
 internal sealed class Bits
 {
-    /// <summary>The numbers of one page of words.</summary>
+    /// <summary>The number of bits in one page of 64-bit words.</summary>
     private const int PageBits = Paging.Size * 64;
 
     private readonly Column<ulong> _words = new();
@@ -13,7 +13,7 @@ internal sealed class Bits
 
     public int Count { get; private set; }
 
-    /// <summary>The memory that it may have taken.</summary>
+    /// <summary>The approximate memory use, based on the highest member ever added.</summary>
     public long Bytes => _end / 8;
 
     public bool Contains(int number) => number < _end && (_words[number >> 6] & (1UL << number)) != 0;
@@ -40,7 +40,9 @@ internal sealed class Bits
         return true;
     }
 
-    /// <summary>The least member from this number on, or <see cref="Paging.End"/>.</summary>
+    /// <summary>
+    /// Returns the first member at or after <paramref name="from"/>, or <see cref="Paging.End"/> if there is none.
+    /// </summary>
     public int Next(int from)
     {
         if (Count == 0 || from >= _end)
@@ -58,7 +60,7 @@ internal sealed class Bits
         return Paging.End;
     }
 
-    /// <summary>The bits of 64 numbers, from a multiple of 64 on.</summary>
+    /// <summary>Returns the 64 bits that begin at <paramref name="start"/>, which must be a multiple of 64.</summary>
     public ulong Word(int start) => _words[start >> 6];
 
     public void Keep(Window window)

@@ -4,7 +4,10 @@ using Torc.Base;
 
 namespace Torc.Search.Tables;
 
-/// <summary>Bytes in a <see cref="BlobHeap"/>: <c>0 | 23 bits page | 13 bits offset / 8 | 27 bits length</c>. Zero is the empty one.</summary>
+/// <summary>
+/// A handle to bytes in a <see cref="BlobHeap"/>, packed as <c>0 | 23 bits page | 13 bits offset / 8 | 27 bits
+/// length</c>. Zero is the empty blob.
+/// </summary>
 internal readonly record struct Blob(long Value)
 {
     public const int LengthMax = (1 << 27) - 1;
@@ -19,8 +22,8 @@ internal readonly record struct Blob(long Value)
 }
 
 /// <summary>
-/// Many short byte strings in few arrays, so that the collector has little to look at. Sizes are rounded up to classes,
-/// and freed room is used again by its class. A long string has an array of its own.
+/// Packs many short byte strings into a few arrays, to reduce garbage collection work. Sizes are rounded up to size
+/// classes, and freed space is reused within its class. A long string gets its own array.
 /// </summary>
 internal sealed class BlobHeap
 {
@@ -32,13 +35,13 @@ internal sealed class BlobHeap
     private readonly List<byte[]> _pages = [];
     private readonly Stack<int> _freePages = new();
 
-    /// <summary>For each class the last freed blob, which holds the one freed before.</summary>
+    /// <summary>The head of each size class's free list. A freed blob stores the handle of the next one.</summary>
     private readonly Blob[] _free = new Blob[Classes];
     private int _page = -1;
     private int _pageBytes;
     private int _used;
 
-    /// <summary>In use, with what rounding adds.</summary>
+    /// <summary>The bytes in use, including the padding up to each size class.</summary>
     public long Bytes { get; private set; }
 
     public Span<byte> this[Blob blob] => blob.Length == 0 ? default : _pages[blob.Page].AsSpan(blob.Offset, blob.Length);
@@ -55,7 +58,7 @@ internal sealed class BlobHeap
         return blob;
     }
 
-    /// <summary>Room with whatever was in it.</summary>
+    /// <summary>Allocates a blob without clearing its contents.</summary>
     public Blob Allocate(int length)
     {
         Check.That(length <= Blob.LengthMax);
@@ -101,7 +104,10 @@ internal sealed class BlobHeap
         }
     }
 
-    /// <summary>Steps of 8 bytes up to 128; then four steps for each doubling.</summary>
+    /// <summary>
+    /// Returns the size class of a length. Classes are 8 bytes apart up to 128 bytes, and above that there are four per
+    /// doubling.
+    /// </summary>
     private static (int Index, int Size) ClassOf(int length)
     {
         if (length <= 128)

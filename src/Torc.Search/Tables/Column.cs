@@ -4,7 +4,10 @@ using System.Runtime.Intrinsics.X86;
 
 namespace Torc.Search.Tables;
 
-/// <summary>Numbers of documents and terms come in pages: of columns, of bits, and of the work of a run.</summary>
+/// <summary>
+/// Divides document and term IDs into fixed-size pages, which are the unit of allocation for columns and bitmaps, and
+/// the largest batch that a query tests at once.
+/// </summary>
 internal static class Paging
 {
     public const int Shift = 10;
@@ -12,10 +15,10 @@ internal static class Paging
     public const int Mask = Size - 1;
     public const int Words = Size / 64;
 
-    /// <summary>Greater than every number.</summary>
+    /// <summary>A sentinel that is greater than every ID.</summary>
     public const int End = int.MaxValue;
 
-    /// <summary>Asks the processor for a value that is needed soon: several loads together take hardly longer than one.</summary>
+    /// <summary>Prefetches a value into the CPU cache. Several overlapping loads take little longer than one.</summary>
     public static unsafe void Approach<T>(ref T value)
     {
         if (Sse.IsSupported)
@@ -23,7 +26,9 @@ internal static class Paging
     }
 }
 
-/// <summary>A value for each number, in pages that are made when they are first written. It grows without a long copy.</summary>
+/// <summary>
+/// An array indexed by ID, whose pages are allocated on first write, so that it grows without copying its values.
+/// </summary>
 internal sealed class Column<T>(T absent = default)
     where T : struct
 {
@@ -31,10 +36,13 @@ internal sealed class Column<T>(T absent = default)
 
     public T this[int number] => Page(number) is { } page ? Cell(page, number) : absent;
 
-    /// <summary>The page that holds the number; null if nothing was written there.</summary>
+    /// <summary>Returns the page that contains an ID, or null if the page has never been written.</summary>
     public T[]? Page(int number) => (uint)(number >> Paging.Shift) < (uint)_pages.Length ? _pages[number >> Paging.Shift] : null;
 
-    /// <remarks>Were the two branches joined, the compiler would touch the head of the page to see that it is not null.</remarks>
+    /// <remarks>
+    /// The two branches are kept separate because the JIT would otherwise add a null check that touches the page's
+    /// header.
+    /// </remarks>
     public ref T At(int number) => ref Page(number) is { } page ? ref Cell(page, number) : ref Cell(NewPage(number >> Paging.Shift), number);
 
     public void Approach(int number)
@@ -43,7 +51,9 @@ internal sealed class Column<T>(T absent = default)
             Paging.Approach(ref Cell(page, number));
     }
 
-    /// <summary>Every page has the same length. A look at it would be a second miss of the processor's cache.</summary>
+    /// <summary>
+    /// Skips the bounds check, because all pages have the same length and reading it would cost a second cache miss.
+    /// </summary>
     private static ref T Cell(T[] page, int number) => ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(page), number & Paging.Mask);
 
     private T[] NewPage(int index)

@@ -4,8 +4,9 @@ using System.Runtime.Intrinsics;
 namespace Torc.Search.Tables;
 
 /// <summary>
-/// The numbers of a field by document. A range is found by a scan, several numbers at a time, of the pages whose bounds admit it.
-/// A sorted index would spare that scan, about a millisecond for a million, and make every write pay for it.
+/// The numeric values of a field, by document ID. A range query uses SIMD to scan the pages whose bounds overlap the
+/// range. A sorted index would avoid that scan, which takes about 1 ms per million values, but would slow down every
+/// write.
 /// </summary>
 internal sealed class DoubleColumn
 {
@@ -13,14 +14,14 @@ internal sealed class DoubleColumn
     private readonly Column<Blob> _further = new();
     private readonly BlobHeap _heap = new();
 
-    /// <summary>For each page the least and the greatest number that it ever held.</summary>
+    /// <summary>The minimum and maximum value that each page has ever held.</summary>
     private readonly List<(double Min, double Max)> _bounds = [];
 
     public long Bytes => _heap.Bytes;
 
     public int Count(int id) => double.IsNaN(_first[id]) ? 0 : 1 + _further[id].Length / 8;
 
-    /// <summary>NaN when there is none.</summary>
+    /// <summary>Returns one of a document's values. The value at index 0 is NaN if the document has none.</summary>
     public double At(int id, int index) => index == 0 ? _first[id] : _heap.As<double>(_further[id])[index - 1];
 
     public void CopyFirst(ReadOnlySpan<int> ids, Span<double> to)
@@ -52,7 +53,9 @@ internal sealed class DoubleColumn
         }
     }
 
-    /// <summary>No document before the one returned has a number in the range.</summary>
+    /// <summary>
+    /// Returns the next candidate ID, skipping the current page if none of its values can be in the range.
+    /// </summary>
     public int Next(int from, double min, double max)
     {
         int page = from >> Paging.Shift;
@@ -61,7 +64,9 @@ internal sealed class DoubleColumn
         return _bounds[page].Min <= max && _bounds[page].Max >= min ? from : (page + 1) << Paging.Shift;
     }
 
-    /// <summary>Keeps the documents with a number in the range, both ends included; returns the work.</summary>
+    /// <summary>
+    /// Removes the documents that have no value in the inclusive range. Returns the cost in work units.
+    /// </summary>
     public int Keep(Window window, double min, double max)
     {
         double[]? page = _first.Page(window.Start);

@@ -9,7 +9,7 @@
 
 namespace Torc.Search.Tables;
 
-/// <summary>The values in a range of documents that its least and greatest number do not describe.</summary>
+/// <summary>Records the special values in a range of documents, which its minimum and maximum do not reveal.</summary>
 [Flags]
 internal enum Oddities : byte
 {
@@ -42,7 +42,7 @@ internal readonly record struct Extremes(double Min, double Max, Oddities Odditi
 
 internal sealed class ExtremesTree
 {
-    /// <summary>The documents of a leaf, which are one word of a <see cref="Window"/>.</summary>
+    /// <summary>The number of documents per leaf, which equals one 64-bit word of a <see cref="Window"/>.</summary>
     public const int BlockSize = 64;
 
     public const int Fanout = 16;

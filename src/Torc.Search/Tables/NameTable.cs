@@ -5,9 +5,11 @@ using Torc.Base;
 namespace Torc.Search.Tables;
 
 /// <summary>
-/// Gives byte strings (keys, terms) small numbers, which stay until the string is removed and are then given again.
-/// Extendible hashing (Fagin and others, 1979): the top bits of a hash choose a segment, and a full segment splits alone, so that no addition takes long.
-/// A segment is probed in line and holds the hashes, so that a new name costs one miss of the processor's cache.
+/// Maps byte strings (names), such as keys and terms, to small integer IDs. An ID is stable until its name is removed,
+/// and is then reused.
+/// The table uses extendible hashing (Fagin et al., 1979): the top bits of a hash select a segment, and a full segment
+/// splits by itself, so no insert is slow. Segments use linear probing and store the hashes, so inserting a name costs
+/// one cache miss.
 /// </summary>
 internal sealed class NameTable(ulong seed)
 {
@@ -15,7 +17,9 @@ internal sealed class NameTable(ulong seed)
     private const int SegmentNamesMax = SegmentSlots * 3 / 4;
     private const int BytesPerName = 24;
 
-    /// <summary>The blob of each number in use. That of a free number is negative, and leads to the next free one.</summary>
+    /// <summary>
+    /// The blob handle of each ID in use. The entry of a free ID is negative, and encodes the next ID in the free list.
+    /// </summary>
     private readonly Column<long> _entries = new(-1);
     private readonly BlobHeap _texts = new();
     private Segment[] _segments = [];
@@ -24,23 +28,23 @@ internal sealed class NameTable(ulong seed)
 
     public int Count { get; private set; }
 
-    /// <summary>Greater than every number that was given.</summary>
+    /// <summary>An exclusive upper bound on all IDs that have been assigned.</summary>
     public int End { get; private set; }
 
-    /// <summary>Grows whenever a name comes or goes.</summary>
+    /// <summary>Incremented whenever a name is added or removed.</summary>
     public long Epoch { get; private set; }
 
-    /// <summary>While it is the same, a number stands for the same name.</summary>
+    /// <summary>The number of removals so far. As long as it is unchanged, each ID refers to the same name.</summary>
     public long Removals => (Epoch - Count) / 2;
 
     public long Bytes => (long)Count * BytesPerName + _texts.Bytes;
 
-    /// <summary>Empty for a number that is not in use.</summary>
+    /// <summary>Returns the name with this ID, or an empty span if the ID is not in use.</summary>
     public ReadOnlySpan<byte> this[int number] => _texts[new Blob(Math.Max(_entries[number], 0))];
 
     public bool Has(int number) => _entries[number] >= 0;
 
-    /// <summary>Its number, or -1.</summary>
+    /// <summary>Returns the ID of a name, or -1 if it is absent.</summary>
     public int Find(ReadOnlySpan<byte> name)
     {
         uint hash = Hash(name);
@@ -78,7 +82,7 @@ internal sealed class NameTable(ulong seed)
         while (slots[hole].Number != number)
             hole = After(hole);
 
-        // Those that were pushed past the hole move up, so that no probe ends before them.
+        // Shift displaced entries back into the hole, so that a probe does not stop before it reaches them.
         for (int at = After(hole); !slots[at].IsEmpty; at = After(at))
         {
             if (((at - Home(slots[at].Hash)) & (SegmentSlots - 1)) >= ((at - hole) & (SegmentSlots - 1)))
@@ -94,10 +98,12 @@ internal sealed class NameTable(ulong seed)
 
     public uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed);
 
-    /// <summary>The first of three steps that bring near what a look-up reads. The table is not empty.</summary>
+    /// <summary>
+    /// The first of three prefetch stages for a lookup (slot, entry, text). The table must not be empty.
+    /// </summary>
     public void ApproachSlot(uint hash) => Paging.Approach(ref SegmentOf(hash).Slots[Home(hash)]);
 
-    /// <summary>The second. Gives the number of some name with that hash, or -1.</summary>
+    /// <summary>The second prefetch stage. Returns the ID of the first name with this hash, or -1.</summary>
     public int ApproachEntry(uint hash)
     {
         Slot[] slots = SegmentOf(hash).Slots;
@@ -169,7 +175,7 @@ internal sealed class NameTable(ulong seed)
     {
         public Slot[] Slots { get; } = new Slot[SegmentSlots];
 
-        /// <summary>The top bits that its hashes have in common.</summary>
+        /// <summary>The number of leading hash bits that all names in the segment share.</summary>
         public int Depth { get; set; } = depth;
 
         public int Count { get; set; }

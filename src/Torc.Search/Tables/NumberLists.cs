@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Torc.Search.Tables;
 
-/// <summary>For each document a list of numbers, such as those of its terms. A list of one is kept in its cell.</summary>
+/// <summary>
+/// Stores a list of integers, such as term IDs, for each document. A single-element list is stored inline.
+/// </summary>
 internal sealed class NumberLists
 {
     private readonly Column<long> _cells = new();
@@ -11,7 +13,7 @@ internal sealed class NumberLists
 
     public long Bytes => _count * 8L + _heap.Bytes;
 
-    /// <summary>Valid until a change.</summary>
+    /// <summary>Returns a document's list. The span is valid until the next modification.</summary>
     public ReadOnlySpan<int> this[int id]
     {
         get
@@ -23,7 +25,7 @@ internal sealed class NumberLists
         }
     }
 
-    /// <summary>The number of a list of one; -1 for an empty list, -2 for a longer one.</summary>
+    /// <summary>Returns the element of a single-element list, -1 for an empty list, or -2 for a longer list.</summary>
     public int Only(int id) => _cells[id] switch
     {
         0 => -1,

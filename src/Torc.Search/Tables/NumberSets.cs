@@ -4,8 +4,9 @@ using Torc.Base;
 namespace Torc.Search.Tables;
 
 /// <summary>
-/// For each term the sorted numbers of the documents that have it. A set of one is kept in its cell, and a small one in a heap of blobs.
-/// Only a large one has objects: a list of short blocks, so that a change anywhere in it moves little.
+/// Sorted sets of integers, such as the posting list of each term. A single member is stored inline, and a small set in
+/// a <see cref="BlobHeap"/>. Only a large set allocates objects: it is a list of short blocks, so that an insert or
+/// delete moves little data.
 /// </summary>
 internal sealed class NumberSets
 {
@@ -22,14 +23,14 @@ internal sealed class NumberSets
 
     public long Bytes => _bytes + _small.Bytes;
 
-    /// <summary>The members of all sets.</summary>
+    /// <summary>The total number of members in all sets.</summary>
     public long Members { get; private set; }
 
     public int Count(int set) => _sets[set].Count;
 
     public void Approach(int set) => _sets.Approach(set);
 
-    /// <summary>Brings near the members among which a number is.</summary>
+    /// <summary>Prefetches into the CPU cache the block of the set that would contain the number.</summary>
     public void ApproachMembers(int set, int number)
     {
         Set found = _sets[set];
@@ -41,7 +42,10 @@ internal sealed class NumberSets
             Paging.Approach(ref members[at]);
     }
 
-    /// <summary>Some of the members from this number on, in order; empty only when there is none. Valid until a change.</summary>
+    /// <summary>
+    /// Returns the next contiguous run of members at or after <paramref name="from"/>, which is empty only if there are
+    /// no more. The span is valid until the next modification.
+    /// </summary>
     public ReadOnlySpan<int> From(int set, int from)
     {
         if (_sets[set].Count == 0)
@@ -60,7 +64,7 @@ internal sealed class NumberSets
 
     public int Next(int set, int from) => From(set, from) is [int first, ..] ? first : Paging.End;
 
-    /// <summary>Sets the bits of the members; returns the work.</summary>
+    /// <summary>Sets the window's bits for the members in its range. Returns the cost in work units.</summary>
     public int AddTo(int set, Window window)
     {
         int work = 4;
@@ -77,7 +81,7 @@ internal sealed class NumberSets
         return work;
     }
 
-    /// <summary>Adds a number that is no member.</summary>
+    /// <summary>Adds a number, which must not already be in the set.</summary>
     public void Add(int set, int number)
     {
         ref Set found = ref _sets.At(set);
@@ -97,7 +101,7 @@ internal sealed class NumberSets
         found.Count++;
     }
 
-    /// <summary>Removes a member.</summary>
+    /// <summary>Removes a number, which must be in the set.</summary>
     public void Remove(int set, int number)
     {
         ref Set found = ref _sets.At(set);
@@ -121,7 +125,7 @@ internal sealed class NumberSets
         found = new Set { Count = 1, Only = only };
     }
 
-    /// <summary>The index of the first member that is not less.</summary>
+    /// <summary>Returns the index of the first member that is greater than or equal to the number.</summary>
     private static int Place(ReadOnlySpan<int> members, int number)
     {
         int low = 0, high = members.Length;
@@ -133,7 +137,9 @@ internal sealed class NumberSets
         return low;
     }
 
-    /// <summary>The last block that begins at the number or before it, or the first.</summary>
+    /// <summary>
+    /// Returns the index of the last block that starts at or before the number, or 0 if there is none.
+    /// </summary>
     private static int BlockOf(ReadOnlySpan<Block> blocks, int number)
     {
         int low = 0, high = blocks.Length - 1;
@@ -236,7 +242,10 @@ internal sealed class NumberSets
         public int Only;
         public Blob Room;
 
-        /// <summary>Of a set that has several members and no room: the index of its blocks.</summary>
+        /// <summary>
+        /// For a large set (several members and no buffer), the index of its block list. It shares the field of the
+        /// inline member.
+        /// </summary>
         public readonly int Large => Only;
     }
 

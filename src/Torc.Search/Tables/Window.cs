@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Torc.Search.Tables;
 
 /// <summary>
-/// The documents that a run looks at together: a bit for each, from a multiple of 64 on, all in one page.
-/// A condition clears the bits of those that fail it.
+/// A bitmap of consecutive document IDs that a query tests together. It starts at a multiple of 64, and lies within one
+/// page of IDs. Each query clause clears the bits of the documents that do not match.
 /// </summary>
 internal readonly ref struct Window(int start, Span<ulong> words)
 {
@@ -38,7 +38,9 @@ internal readonly ref struct Window(int start, Span<ulong> words)
         return new Window(Start, room[..Words.Length]);
     }
 
-    /// <summary>The documents in order. The current one may be removed.</summary>
+    /// <summary>
+    /// Enumerates the document IDs in ascending order. The current ID may be removed during enumeration.
+    /// </summary>
     public Enumerator GetEnumerator() => new(this);
 
     public ref struct Enumerator(Window window)

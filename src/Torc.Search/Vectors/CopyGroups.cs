@@ -12,15 +12,18 @@ internal sealed class CopyGroups(VectorStore vectors)
 {
     private const int Alone = -1, BytesPerNode = 36, BytesPerCopy = 8;
 
-    /// <summary>The number of members that <see cref="MayAdmit"/> tests, because a walk cannot pause there.</summary>
+    /// <summary>
+    /// The maximum number of members that <see cref="MayAdmit"/> tests, because a graph search cannot pause during that
+    /// call.
+    /// </summary>
     private const int TestedMembersMax = 16;
 
     private readonly Column<int> _next = new(Alone);
     private readonly Column<int> _previous = new(Alone);
 
     /// <summary>
-    /// The nodes by the hash of their vector. A walk would not reliably find a copy, because a vector need not be
-    /// nearest to itself: for COSINE and IP, the zero vector is equally far from all.
+    /// The graph nodes by the hash of their vector. A graph search would not reliably find a duplicate, because a
+    /// vector need not be nearest to itself: for COSINE and IP, the zero vector is equally far from all vectors.
     /// </summary>
     private readonly Dictionary<int, int> _nodes = [];
     private readonly Column<int> _hashes = new();
@@ -30,7 +33,10 @@ internal sealed class CopyGroups(VectorStore vectors)
 
     public long Bytes => ((long)_nodes.Count * BytesPerNode) + ((long)Count * BytesPerCopy);
 
-    /// <summary>Lets later copies find a new node. After a hash collision, only a walk can find it.</summary>
+    /// <summary>
+    /// Registers a new graph node so that later duplicates find it. After a hash collision, only a graph search can
+    /// find it.
+    /// </summary>
     public void AddNode(int id)
     {
         _hashes.At(id) = HashOf(id);
@@ -86,7 +92,7 @@ internal sealed class CopyGroups(VectorStore vectors)
         }
     }
 
-    /// <summary>False if neither the document nor any of its copies is admitted.</summary>
+    /// <summary>Returns false only if neither the document nor any of its duplicates passes the filter.</summary>
     public bool MayAdmit(int id, Func<int, bool> admits)
     {
         int member = id;

@@ -14,11 +14,13 @@ internal sealed class GraphWalk
     private readonly HashSet<int> _visited = [];
     private readonly PriorityQueue<int, double> _toExpand = new();
 
-    /// <summary>By their negated distance: the farthest is on top.</summary>
+    /// <summary>The nearest nodes so far, keyed by negated distance so that the farthest is on top.</summary>
     private readonly PriorityQueue<int, double> _found = new();
 
-    /// <param name="broadFrom">Above this level only the one nearest node is looked for.</param>
-    /// <param name="admits">Nodes that it refuses are walked through on the lowest level, and not found.</param>
+    /// <param name="broadFrom">
+    /// The highest level that is searched at full breadth. Higher levels keep only the nearest node.
+    /// </param>
+    /// <param name="admits">An optional filter. On level 0, nodes that fail it are traversed but not returned.</param>
     public GraphWalk(NeighbourGraph graph, byte[] target, int breadth, int broadFrom, Func<int, bool>? admits)
     {
         (_graph, _target, _breadth, _broadFrom, _admits) = (graph, target, breadth, broadFrom, admits);
@@ -26,10 +28,12 @@ internal sealed class GraphWalk
         Visit(entry);
     }
 
-    /// <summary>Below 0 when the walk is over.</summary>
+    /// <summary>The current graph level, which is negative once the search has finished.</summary>
     public int Level { get; private set; }
 
-    /// <summary>Nothing nearer is to be found on this level.</summary>
+    /// <summary>
+    /// Whether the search of this level is complete, because no remaining candidate can improve the result.
+    /// </summary>
     public bool IsSettled => !_toExpand.TryPeek(out _, out double nearest) || nearest > Horizon;
 
     public int Visited => _visited.Count;
@@ -38,7 +42,9 @@ internal sealed class GraphWalk
 
     private double Horizon => _found.Count >= Breadth && _found.TryPeek(out _, out double farthest) ? -farthest : double.PositiveInfinity;
 
-    /// <summary>Looks at the neighbours of one node; returns how many distances that took, and at least one.</summary>
+    /// <summary>
+    /// Visits the neighbors of the nearest candidate. Returns the number of distances computed, plus one.
+    /// </summary>
     public int Advance()
     {
         int before = _visited.Count;
@@ -47,7 +53,7 @@ internal sealed class GraphWalk
         return 1 + _visited.Count - before;
     }
 
-    /// <summary>The nearest first.</summary>
+    /// <summary>Returns the nodes found on this level, nearest first.</summary>
     public (double Distance, int Id)[] Found() => [.. _found.UnorderedItems.Select(item => (-item.Priority, item.Element)).Order()];
 
     public void Descend()

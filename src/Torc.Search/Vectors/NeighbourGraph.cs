@@ -4,17 +4,17 @@ using Torc.Search.Tables;
 namespace Torc.Search.Vectors;
 
 /// <summary>
-/// HNSW (Malkov and Yashunin, 2016). A link costs a thousand times what a write does, so a write only notes the document;
-/// <see cref="Mend"/> links it later, and until then queries compare it exactly.
-/// The level of a node follows from its number. So an edge that still leads to a number that was given again is just a long edge.
-/// Copies of a vector share one node (<see cref="CopyGroups"/>). As separate nodes, they would use up each other's
-/// edges and fill the candidate list of every walk that meets them, which cuts off the rest of the graph.
+/// An HNSW graph (Malkov and Yashunin, 2016). Linking a vector costs about a thousand times as much as a write, so a
+/// write only queues the document. <see cref="Mend"/> links it later, and until then queries compare it directly.
+/// A node's level is derived from its ID, so a stale edge to a reused ID is still valid, and is merely a long edge.
+/// Duplicate vectors share one node (<see cref="CopyGroups"/>). As separate nodes, they would use up each other's edges
+/// and fill the candidate list of every search that reaches them, which cuts off the rest of the graph.
 /// </summary>
 internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 {
     private const int LevelsMax = 12;
 
-    /// <summary>The search for the neighbours of a new node ends after about 5 ms, whatever the options.</summary>
+    /// <summary>Limits the search for a new node's neighbors to about 5 ms, regardless of the index options.</summary>
     private const int LinkWorkMax = 500_000;
 
     private readonly List<(Bits Members, Column<Blob> Links)> _levels = [];
@@ -24,17 +24,22 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     public VectorStore Vectors { get; } = vectors;
 
-    /// <summary>Documents whose vectors the graph does not lead to: new ones, and those that have several.</summary>
+    /// <summary>
+    /// The documents that the graph cannot reach: those that are not linked yet, and those with several vectors.
+    /// </summary>
     public Bits Unlinked { get; } = new();
 
     public bool HasWork => _changed.Count > 0;
 
-    /// <summary>The number of linked documents, including copies.</summary>
+    /// <summary>The number of linked documents, including duplicates.</summary>
     public int Count => (_levels.Count == 0 ? 0 : _levels[0].Members.Count) + _copies.Count;
 
     public long Bytes => _heap.Bytes + Count * 24L + _copies.Bytes;
 
-    /// <summary>A node of the highest level that has one; level -1 when the graph is empty.</summary>
+    /// <summary>
+    /// The entry point of a search, which is a node on the highest non-empty level. The level is -1 if the graph is
+    /// empty.
+    /// </summary>
     public (int Node, int Level) Entry
     {
         get
@@ -46,7 +51,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     public bool IsLinked(int id) => _levels.Count > 0 && _levels[0].Members.Contains(id);
 
-    /// <summary>Some of them may have left the graph.</summary>
+    /// <summary>Returns a node's neighbors on a level, which may include nodes that have since been removed.</summary>
     public Span<int> Neighbours(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
 
     /// <inheritdoc cref="CopyGroups.MembersOf"/>
@@ -72,7 +77,9 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
             Unlinked.Add(id);
     }
 
-    /// <summary>Takes the old edges of one changed document out, and links its new vector. Returns the work.</summary>
+    /// <summary>
+    /// Removes the old edges of one changed document, and links its new vector. Returns the cost in work units.
+    /// </summary>
     public int Mend()
     {
         int id = _changed.Next(0), top = LevelOf(id), distances = 1;
@@ -92,7 +99,10 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     private int LinksMax(int level) => Vectors.Options.Links * (level == 0 ? 2 : 1);
 
-    /// <summary>Each neighbour that points to the node gets the nearest of the node's other neighbours in its place.</summary>
+    /// <summary>
+    /// Removes a node's edges on a level. Each neighbor's edge to the node is redirected to the nearest of the node's
+    /// other neighbors.
+    /// </summary>
     private int Unlink(int id, int level)
     {
         Span<int> former = Neighbours(id, level);
@@ -142,7 +152,9 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
         return distances;
     }
 
-    /// <summary>Finds the nearest nodes on each level of a new node, and returns the number of distances.</summary>
+    /// <summary>
+    /// Finds the nearest nodes on each level of a new node. Returns the number of distances computed.
+    /// </summary>
     private int FindCandidates(int id, (double Distance, int Id)[][] candidates)
     {
         int top = candidates.Length - 1;
@@ -161,7 +173,10 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
         return distances;
     }
 
-    /// <summary>Of the candidates, nearest first, it takes those that are nearer to the node than to any that it has taken: edges in all directions.</summary>
+    /// <summary>
+    /// Links a node to candidates, nearest first. A candidate is skipped as "covered" if it is closer to an already
+    /// selected neighbor than to the node, which spreads the edges in all directions.
+    /// </summary>
     private int Connect(int id, int level, (double Distance, int Id)[] candidates)
     {
         Span<int> links = _heap.As<int>(_levels[level].Links[id]);
@@ -201,7 +216,10 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
         return distances;
     }
 
-    /// <summary>A full node gives up an edge: one that leads nowhere, else its longest that the new one covers, else its longest if that is longer.</summary>
+    /// <summary>
+    /// Adds the reverse edge to a new node. If the edge list is full, it replaces an edge to a removed node, or else
+    /// the longest edge that the new node covers, or else the longest edge if that is longer than the new one.
+    /// </summary>
     private int PointBack(int node, int id, int level, double distance)
     {
         Span<int> links = _heap.As<int>(_levels[level].Links[node]);

@@ -7,12 +7,14 @@ using Torc.Search.Definitions;
 namespace Torc.Search.Vectors;
 
 /// <summary>
-/// Turns a vector as clients send it, little-endian elements end to end, into the form that distances are computed on:
-/// doubles for FLOAT64 and floats for all else, of length one for COSINE.
+/// Converts a vector from the client format (packed little-endian elements) to the format used for computing distances:
+/// doubles for FLOAT64 and floats for all other types, normalized to unit length for COSINE.
 /// </summary>
 internal static class VectorCodec
 {
-    /// <summary>False when it has another length, or a number that is not finite.</summary>
+    /// <summary>
+    /// Appends the converted vector. Returns false if the input has the wrong size or a non-finite element.
+    /// </summary>
     public static bool TryPrepare(ReadOnlySpan<byte> vector, VectorOptions options, ByteWriter to)
     {
         if (vector.Length != options.Bytes)
@@ -40,7 +42,10 @@ internal static class VectorCodec
         return true;
     }
 
-    /// <summary>Appends the numbers of a JSON array as a client would send them. The reader stands on the array or on its first number.</summary>
+    /// <summary>
+    /// Appends the numbers of a JSON array in the client format. The reader must be at the start of the array or at its
+    /// first number.
+    /// </summary>
     public static bool TryWriteJson(ref Utf8JsonReader reader, VectorOptions options, ByteWriter to)
     {
         if (reader.TokenType == JsonTokenType.StartArray)

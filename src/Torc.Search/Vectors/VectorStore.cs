@@ -5,7 +5,10 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Vectors;
 
-/// <summary>The vectors of a field by document, as <see cref="VectorCodec"/> prepared them. A document may have several, end to end.</summary>
+/// <summary>
+/// The vectors of a field by document ID, in the format of <see cref="VectorCodec"/>. Several vectors of one document
+/// are concatenated.
+/// </summary>
 internal sealed class VectorStore(VectorOptions options)
 {
     private readonly Column<Blob> _blobs = new();
@@ -16,14 +19,14 @@ internal sealed class VectorStore(VectorOptions options)
 
     public int VectorBytes { get; } = options.Dimensions * (options.Element == VectorElement.Float64 ? 8 : 4);
 
-    /// <summary>Of one distance, as runs count it.</summary>
+    /// <summary>The cost of computing one distance, in query work units of about 10 ns.</summary>
     public int Work => 6 + VectorBytes / 128;
 
     public long Bytes => _heap.Bytes;
 
     public ReadOnlySpan<byte> this[int id] => _heap[_blobs[id]];
 
-    /// <summary>False if they are the ones that it had.</summary>
+    /// <summary>Replaces a document's vectors. Returns false if they are unchanged.</summary>
     public bool Set(int id, ReadOnlySpan<byte> vectors)
     {
         if (vectors.SequenceEqual(this[id]))
@@ -33,7 +36,10 @@ internal sealed class VectorStore(VectorOptions options)
         return true;
     }
 
-    /// <summary>To the nearest vector of the document; NaN when it has none. As in Redis, L2 is squared, and the others are 1 less the product.</summary>
+    /// <summary>
+    /// Returns the distance to the document's nearest vector, or NaN if it has none. As in Redis, L2 is the squared
+    /// distance, and IP and COSINE are 1 minus the dot product.
+    /// </summary>
     public double Distance(ReadOnlySpan<byte> from, int id)
     {
         double least = double.NaN;
@@ -47,8 +53,8 @@ internal sealed class VectorStore(VectorOptions options)
     }
 
     /// <summary>
-    /// Whether a vector at this distance from a document's is the same apart from rounding, as multiples of one vector
-    /// are for COSINE. An inner product does not tell.
+    /// Whether a vector at this distance equals the document's vector apart from rounding, as multiples of one vector
+    /// do for COSINE. Always false for IP, because an inner product cannot establish equality.
     /// </summary>
     public bool IsRoundingError(int id, double distance) => Options.Metric switch
     {

@@ -4,7 +4,10 @@ using Torc.Base;
 
 namespace Torc.Search.Words;
 
-/// <summary>What a word is made of. Bytes that are no UTF-8 count as letters, and stay as they are.</summary>
+/// <summary>
+/// Character classification and lowercasing for the tokenizer. Invalid UTF-8 bytes count as letters, and are left
+/// unchanged.
+/// </summary>
 internal static class Letters
 {
     public static bool IsLetter(byte value) => value >= 0x80 || value == '_' || char.IsAsciiLetterOrDigit((char)value);
@@ -15,7 +18,10 @@ internal static class Letters
         return Lower(text, scratch).ToArray();
     }
 
-    /// <summary>The text itself if it has no capitals, or else a copy in <paramref name="scratch"/>.</summary>
+    /// <summary>
+    /// Returns the text itself if it is ASCII without upper-case letters, or else a lowercased copy in
+    /// <paramref name="scratch"/>.
+    /// </summary>
     public static ReadOnlySpan<byte> Lower(ReadOnlySpan<byte> text, ByteWriter scratch)
     {
         if (!text.ContainsAnyInRange((byte)'A', (byte)'Z') && Ascii.IsValid(text))
@@ -26,7 +32,7 @@ internal static class Letters
         return scratch.Written;
     }
 
-    /// <summary>Appends the first letter in lower case; returns the bytes that it took.</summary>
+    /// <summary>Appends the first character in lower case, and returns the number of input bytes consumed.</summary>
     public static int WriteLower(ReadOnlySpan<byte> text, ByteWriter to)
     {
         byte first = text[0];
@@ -42,7 +48,7 @@ internal static class Letters
         return length;
     }
 
-    /// <summary>The bytes of the first letter.</summary>
+    /// <summary>Returns the length in bytes of the first character.</summary>
     public static int FirstLength(ReadOnlySpan<byte> text) =>
         text[0] >= 0x80 && Rune.DecodeFromUtf8(text, out _, out int length) == OperationStatus.Done ? length : 1;
 }

@@ -1,14 +1,15 @@
 namespace Torc.Search.Words;
 
 /// <summary>
-/// How a word sounds in English, by the main rules of Lawrence Philips's Metaphone (1990): its consonants, with the spellings of one sound made one.
+/// Computes the phonetic code of an English word, using the main rules of Lawrence Philips's Metaphone (1990). The code
+/// consists of the word's consonants, with all spellings of a sound mapped to one symbol.
 /// </summary>
 internal static class Sound
 {
     private const int WordBytesMin = 3;
     private const int WordBytesMax = 64;
 
-    /// <summary>Null for a word that is short, or has other letters than a to z.</summary>
+    /// <summary>Returns null if the word is too short or too long, or has characters other than a to z.</summary>
     public static byte[]? Of(ReadOnlySpan<byte> word)
     {
         if (word.Length is < WordBytesMin or > WordBytesMax || word.ContainsAnyExceptInRange((byte)'a', (byte)'z'))

@@ -39,7 +39,7 @@ internal enum Language : byte
     Indonesian,
 }
 
-/// <summary>The stemmers of Lucene.NET. They have state: an instance serves one thread.</summary>
+/// <summary>Wraps the stemmers of Lucene.NET. They are stateful, so an instance is not thread-safe.</summary>
 internal sealed class Stemmer
 {
     private const int WordBytesMin = 3;
@@ -47,7 +47,9 @@ internal sealed class Stemmer
 
     private readonly Func<string, string>?[] _stemmers = new Func<string, string>?[Enum.GetValues<Language>().Length];
 
-    /// <summary>The stem of a word in lower case; the word itself if it is very short, very long, or no text.</summary>
+    /// <summary>
+    /// Returns the stem of a lower-case word, or the word itself if it is very short, very long or not valid UTF-8.
+    /// </summary>
     public byte[] Stem(ReadOnlySpan<byte> word, Language language)
     {
         if (word.Length is < WordBytesMin or > WordBytesMax || !Utf8.IsValid(word))

@@ -6,20 +6,22 @@ internal enum PatternKind
     Suffix,
     Infix,
 
-    /// <summary><c>*</c> is any letters and <c>?</c> one; a backslash makes them plain.</summary>
+    /// <summary>
+    /// <c>*</c> matches any number of characters, and <c>?</c> matches one. A backslash escapes them.
+    /// </summary>
     Wildcard,
 
-    /// <summary>Within a Levenshtein distance, in letters.</summary>
+    /// <summary>Matches terms within a Levenshtein distance, counted in characters.</summary>
     Fuzzy,
 }
 
-/// <summary>A set of terms that is told by a look at each.</summary>
+/// <summary>A search pattern, which is evaluated by testing each indexed term against it.</summary>
 internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance = 0)
 {
-    /// <summary>Of wildcard and fuzzy patterns, whose work grows with it.</summary>
+    /// <summary>The length limit of wildcard and fuzzy patterns, whose matching cost grows with their length.</summary>
     public const int TextBytesMax = 128;
 
-    /// <summary>The work of a match, as runs count it.</summary>
+    /// <summary>Returns the cost of testing one term, in query work units of about 10 ns.</summary>
     public int Work(int termBytes) => 2 + (Kind is PatternKind.Wildcard or PatternKind.Fuzzy ? termBytes * (1 + Text.Length / 8) : termBytes / 64);
 
     public bool Matches(ReadOnlySpan<byte> term) => Kind switch

@@ -15,7 +15,7 @@ internal ref struct WordReader(ReadOnlySpan<byte> text, ByteWriter scratch, bool
 {
     private readonly ReadOnlySpan<byte> _text = text;
 
-    /// <summary>Valid until the next move.</summary>
+    /// <summary>The current word, which is valid until the next call to <see cref="MoveNext"/>.</summary>
     public readonly ReadOnlySpan<byte> Word => scratch.Written;
 
     /// <summary>Where the word begins in the text.</summary>

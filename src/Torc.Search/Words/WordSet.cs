@@ -6,7 +6,7 @@ namespace Torc.Search.Words;
 /// <summary>An immutable set of byte strings.</summary>
 internal sealed class WordSet
 {
-    /// <summary>The list of Lucene, which Redis has too.</summary>
+    /// <summary>Lucene's default stop words, which Redis also uses.</summary>
     public static readonly WordSet EnglishStopWords = new(
         "a an and are as at be but by for if in into is it no not of on or such that the their then there these they this to was will with"
             .Split(' ').Select(Encoding.UTF8.GetBytes));

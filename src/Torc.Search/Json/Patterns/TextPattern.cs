@@ -3,8 +3,9 @@ using System.Text;
 namespace Torc.Search.Json.Patterns;
 
 /// <summary>
-/// A compiled regular expression. All paths through it are followed at once (Thompson, 1968), and each state that is
-/// visited counts as work of the command. .NET's own regular expressions can be stopped only by a clock.
+/// A regular expression compiled to an NFA, whose paths are all simulated at once (Thompson, 1968). Each visited state
+/// is charged to the command's work budget. .NET's Regex is not used because only a timeout can stop it, which is not
+/// deterministic.
 /// </summary>
 internal sealed class TextPattern
 {

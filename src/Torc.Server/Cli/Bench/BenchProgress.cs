@@ -3,12 +3,14 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Bench;
 
-/// <summary>How far a run is, for people who watch it.</summary>
+/// <summary>A snapshot of a benchmark's progress, for display in a progress bar.</summary>
 internal sealed record BenchProgress(bool IsMeasuring, double Share, double Seconds, long Done, long WarmUp, long Failed, long P99Nanoseconds)
 {
     internal const int IntervalMs = 250;
 
-    /// <summary>Runs with a bar on standard error that moves; without a terminal there, in silence.</summary>
+    /// <summary>
+    /// Runs the callback with a progress bar on standard error, or silently if that is not a terminal.
+    /// </summary>
     internal static T Show<T>(string title, Func<Action<BenchProgress>, T> run)
     {
         if (Console.IsErrorRedirected)

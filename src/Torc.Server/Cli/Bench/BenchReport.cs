@@ -4,15 +4,19 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Bench;
 
-/// <summary>A run's result as tables.</summary>
+/// <summary>Prints a benchmark's result as a summary and a latency table.</summary>
 internal static class BenchReport
 {
     internal static void Print(IAnsiConsole console, BenchResult result)
     {
         console.WriteLine(
-            $"workload {result.Workload}, {result.Distribution}, {result.Protocol}: {result.Connections} connections, {result.Threads} threads, pipeline {result.Pipeline}, {Screen.Count(result.Keys)} keys, {result.ValueBytes}-byte values");
+            $"workload {result.Workload}, {result.Distribution}, {result.Protocol}: "
+            + $"{result.Connections} connections, {result.Threads} threads, pipeline {result.Pipeline}, "
+            + $"{Screen.Count(result.Keys)} keys, {result.ValueBytes}-byte values");
         console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{result.OperationsPerSecond:N0} operations/s: {result.Operations:N0} in {result.ElapsedSeconds:0.00} s, {result.Misses:N0} found no key"));
+            CultureInfo.InvariantCulture,
+            $"{result.OperationsPerSecond:N0} operations/s: {result.Operations:N0} in {result.ElapsedSeconds:0.00} s, "
+            + $"{result.Misses:N0} found no key"));
         Table table = Screen.Table("latency, ms", "count", "mean", "p50", "p90", "p99", "p99.9", "p99.99", "max");
         foreach ((string name, BenchLatency latency) in result.LatencyMs)
         {

@@ -7,7 +7,7 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Cli.Bench;
 
-/// <summary>Latencies in milliseconds, each within 1/256 of the truth.</summary>
+/// <summary>Latency statistics in milliseconds, with a relative error of at most 1/256.</summary>
 internal sealed record BenchLatency(long Count, double Mean, double P50, double P90, double P99, double P999, double P9999, double Max)
 {
     private const double NanosecondsPerMs = 1e6;
@@ -19,7 +19,9 @@ internal sealed record BenchLatency(long Count, double Mean, double P50, double 
     private static double At(LogLinearHistogram nanoseconds, double share) => nanoseconds.Percentile(share) / NanosecondsPerMs;
 }
 
-/// <summary>What <c>torc bench --json</c> prints. Names and types are an interface that programs read: add, never change.</summary>
+/// <summary>
+/// The output of <c>torc bench --json</c>. Other programs parse it, so properties may be added but never changed.
+/// </summary>
 internal sealed record BenchResult
 {
     public required string Version { get; init; }
@@ -42,12 +44,12 @@ internal sealed record BenchResult
 
     public required int ValueBytes { get; init; }
 
-    /// <summary>What was asked for; 0: as fast as it goes.</summary>
+    /// <summary>The requested operations per second, or 0 for no rate limit.</summary>
     public required double Rate { get; init; }
 
     public required ulong Seed { get; init; }
 
-    /// <summary>Measured operations that were sent, those that failed included.</summary>
+    /// <summary>The number of operations sent after the warm-up, including failed ones.</summary>
     public required long Operations { get; init; }
 
     public required long WarmUpOperations { get; init; }
@@ -55,16 +57,19 @@ internal sealed record BenchResult
     /// <summary>Reads that found no key.</summary>
     public required long Misses { get; init; }
 
-    /// <summary>From the first that was measured to the last answer.</summary>
+    /// <summary>The time from the start of the first measured operation to the last reply.</summary>
     public required double ElapsedSeconds { get; init; }
 
-    /// <summary>Without those that failed.</summary>
+    /// <summary>The throughput of successful operations.</summary>
     public required double OperationsPerSecond { get; init; }
 
-    /// <summary>Failures by the first word of the error; CONNECTION: it was lost, WAIT: too few replicas.</summary>
+    /// <summary>
+    /// Failure counts by error code. CONNECTION means a lost connection, and WAIT means that too few replicas
+    /// acknowledged.
+    /// </summary>
     public required IReadOnlyDictionary<string, long> Errors { get; init; }
 
-    /// <summary>By operation, and <c>all</c>.</summary>
+    /// <summary>Latencies by operation type, plus the combined entry <c>all</c>.</summary>
     public required IReadOnlyDictionary<string, BenchLatency> LatencyMs { get; init; }
 
     internal static BenchResult Of(BenchOptions options, Tally tally)
@@ -110,7 +115,7 @@ internal sealed record BenchResult
     }
 }
 
-/// <summary>The JSON of these types: camel case, generated serializers.</summary>
+/// <summary>Source-generated JSON serializers for the benchmark result.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
 [JsonSerializable(typeof(BenchResult))]
 internal sealed partial class BenchJson : JsonSerializerContext;

@@ -6,7 +6,9 @@ using Torc.Server.Cli.Bench.Workloads;
 
 namespace Torc.Server.Cli.Bench;
 
-/// <summary>One run of a workload: opens the connections, starts the threads, waits for them, adds up what they counted.</summary>
+/// <summary>
+/// One benchmark run. It opens the connections, runs the worker threads, and merges their statistics.
+/// </summary>
 internal sealed class BenchRun : IDisposable
 {
     private readonly BenchOptions _options;
@@ -19,7 +21,8 @@ internal sealed class BenchRun : IDisposable
         _options = options;
         var keys = new KeySpace(options.Workload.IsLoad ? 0 : options.Keys, options.Connections * options.Pipeline);
         var random = new SeededRandom(options.Seed);
-        // Choosing and values are made before the clock starts: the first sum over a Zipfian's ranks takes a while.
+        // Create the key and value generators before the clock starts, because initializing a Zipfian distribution is
+        // slow.
         Connection[][] connections = [.. Enumerable.Range(0, options.Threads).Select(OpenForThread)];
         WorkloadSource[] sources = [.. Enumerable.Range(0, options.Threads).Select(thread =>
             new WorkloadSource(options.Workload, options.Distribution, keys, random.Fork($"operations {thread}")))];
@@ -33,7 +36,10 @@ internal sealed class BenchRun : IDisposable
             options, _phase, new Schedule(options.Rate / options.Threads, now), sources[thread], values[thread], connections[thread]))];
     }
 
-    /// <summary>Runs to the end, or until cancelled, and gives what was counted; <paramref name="progress"/> is called a few times a second.</summary>
+    /// <summary>
+    /// Runs until the workload ends or is canceled, and returns the merged statistics. Calls
+    /// <paramref name="progress"/> a few times per second.
+    /// </summary>
     internal Tally Run(Action<BenchProgress> progress, CancellationToken cancelled)
     {
         using CancellationTokenRegistration registration = cancelled.Register(_phase.Cancel);
@@ -58,7 +64,9 @@ internal sealed class BenchRun : IDisposable
             connection.Dispose();
     }
 
-    /// <summary>Thread t has the connections t, t + threads and so on; connection i goes to target i modulo their number.</summary>
+    /// <summary>
+    /// Opens one thread's connections. Connections are assigned round-robin to both threads and targets.
+    /// </summary>
     private Connection[] OpenForThread(int thread)
     {
         var own = new List<Connection>();

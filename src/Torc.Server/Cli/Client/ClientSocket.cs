@@ -61,7 +61,9 @@ internal static class ClientSocket
         }
     }
 
-    /// <summary>Streams, TLS and HTTP each wrap the socket's exception in their own.</summary>
+    /// <summary>
+    /// Whether the root cause is a socket timeout, which streams, TLS and HTTP each wrap in their own exception.
+    /// </summary>
     internal static bool IsTimeout(Exception error) =>
         error.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut };
 

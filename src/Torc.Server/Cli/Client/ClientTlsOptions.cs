@@ -5,17 +5,20 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Client;
 
-/// <summary>An option for TLS, which every command has that talks to a node.</summary>
-/// <param name="Name">As redis-cli has it, where that has one.</param>
-/// <param name="Value">What stands behind it, or null for a switch.</param>
-/// <param name="Meaning">For the help.</param>
-/// <param name="Apply">What it changes.</param>
+/// <summary>A TLS command-line option, shared by all commands that connect to a node.</summary>
+/// <param name="Name">The option's name, which matches redis-cli's if it has such an option.</param>
+/// <param name="Value">The placeholder for the option's argument, or null for a flag.</param>
+/// <param name="Meaning">The help text.</param>
+/// <param name="Apply">Returns the options with this option's value applied.</param>
 internal sealed record TlsOption(string Name, string? Value, string Meaning, Func<ClientTlsOptions, string, ClientTlsOptions> Apply);
 
-/// <summary>What a command was told of TLS. Any of its options turns TLS on.</summary>
+/// <summary>The TLS options of a client command. Specifying any of them enables TLS.</summary>
 internal sealed record ClientTlsOptions
 {
-    /// <summary>Variables of a node's settings. By name, since the table of all settings takes longer to make than a command takes.</summary>
+    /// <summary>
+    /// The environment variables of a node's TLS settings. They are spelled out here because building the settings
+    /// table takes longer than a typical client command.
+    /// </summary>
     internal const string ModeVariable = "TORC_TLS_MODE", ClientsVariable = "TORC_TLS_CLIENTS", HttpVariable = "TORC_TLS_HTTP",
         AuthoritiesVariable = "TORC_TLS_CA_CERT_FILE", CertificateVariable = "TORC_TLS_CERT_FILE", KeyVariable = "TORC_TLS_KEY_FILE";
 
@@ -44,7 +47,9 @@ internal sealed record ClientTlsOptions
 
     internal bool IsAsked { get; init; }
 
-    /// <summary>Paths; these and the next ones are empty when they were not given.</summary>
+    /// <summary>
+    /// The path of the CA certificates. This and the following strings are empty if they were not specified.
+    /// </summary>
     internal string Authorities { get; init; } = "";
 
     internal string Certificate { get; init; } = "";
@@ -57,27 +62,34 @@ internal sealed record ClientTlsOptions
 
     internal bool IsInsecure { get; init; }
 
-    /// <summary>The options for its files and ports, as a person types them.</summary>
+    /// <summary>The file and port options, formatted as command-line arguments that a user can copy.</summary>
     internal string Typed => string.Join(' ', new[] { ("--cacert", Authorities), ("--cert", Certificate), ("--key", Key), ("--tls-only", Only) }
         .Where(static option => option.Item2.Length > 0).Select(static option => $"{option.Item1} {SelfInvocation.Quoted(option.Item2)}").Prepend("--tls"));
 
-    /// <summary>TLS to those kinds of port that need it.</summary>
-    internal ClientTlsOptions For(bool clients, bool http) => this with { IsAsked = clients || http, Only = clients == http ? "" : clients ? ClientPorts : HttpPorts };
+    /// <summary>Returns options that enable TLS for the client ports, the HTTP port, both or neither.</summary>
+    internal ClientTlsOptions For(bool clients, bool http) =>
+        this with { IsAsked = clients || http, Only = clients == http ? "" : clients ? ClientPorts : HttpPorts };
 
-    /// <summary>With what was not given taken from a node's own surroundings, a container for example.</summary>
+    /// <summary>
+    /// Fills in unspecified options from a node's environment variables, for example inside its container.
+    /// </summary>
     internal ClientTlsOptions Within(Func<string, string?> variable)
     {
         ClientTlsOptions wish = IsAsked ? this : For(IsRequired(ClientsVariable), IsRequired(HttpVariable));
         if (wish.Authorities.Length == 0)
             wish = wish with { Authorities = variable(AuthoritiesVariable) ?? "" };
-        return wish.Certificate.Length + wish.Key.Length > 0 ? wish : wish with { Certificate = variable(CertificateVariable) ?? "", Key = variable(KeyVariable) ?? "" };
+        return wish.Certificate.Length + wish.Key.Length > 0
+            ? wish
+            : wish with { Certificate = variable(CertificateVariable) ?? "", Key = variable(KeyVariable) ?? "" };
 
         bool IsRequired(string port) =>
-            (variable(port) is { Length: > 0 } own && !own.Equals("same", StringComparison.OrdinalIgnoreCase) ? own : variable(ModeVariable))?.ToLowerInvariant() == "required";
+            (variable(port) is { Length: > 0 } own && !own.Equals("same", StringComparison.OrdinalIgnoreCase)
+                ? own
+                : variable(ModeVariable))?.ToLowerInvariant() == "required";
     }
 
-    /// <summary>Reads the files.</summary>
-    /// <exception cref="SettingException">One of them is wrong.</exception>
+    /// <summary>Loads the certificate and key files.</summary>
+    /// <exception cref="SettingException">A file is missing or invalid.</exception>
     internal NodeAccess Open()
     {
         if (!IsAsked)
@@ -94,6 +106,9 @@ internal sealed record ClientTlsOptions
         if (Certificate.Length == 0)
             return Key.Length == 0 ? null : throw new SettingException("--key requires --cert.");
         PemFile file = PemFile.Read("--cert", Certificate);
-        return SslStreamCertificateContext.Create(file.CertificateWith(Key.Length == 0 ? file : PemFile.Read("--key", Key)), [.. file.Certificates().Skip(1)], offline: true);
+        return SslStreamCertificateContext.Create(
+            file.CertificateWith(Key.Length == 0 ? file : PemFile.Read("--key", Key)),
+            [.. file.Certificates().Skip(1)],
+            offline: true);
     }
 }

@@ -5,13 +5,18 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Client;
 
-/// <summary>One change of a cluster as an operator follows it: the plan, the decision, the moves.</summary>
+/// <summary>
+/// Runs a cluster change from the command line: prints its plan, waits until the cluster accepts it, and shows the
+/// progress of partition moves.
+/// </summary>
 internal sealed class ClusterChange(NodeConnection node, CancellationToken cancelled)
 {
     private const int PollMs = 200;
     private const int PollsBeforeLine = 15;
 
-    /// <summary>The node that is asked is no member any more, and knows nothing of what goes on now.</summary>
+    /// <summary>
+    /// Set if the connected node has been removed from the cluster, and so can no longer report progress.
+    /// </summary>
     private (long Node, string Why)? _removed;
 
     private bool _isFailingOver;
@@ -22,10 +27,10 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     private string Onward => "The change continues in the background. Watch it with 'torc progress'"
         + (_isFailingOver ? "." : ", or stop it with 'torc cancel'.");
 
-    /// <param name="change">The words after TORC.CLUSTER.</param>
+    /// <param name="change">The arguments of TORC.CLUSTER.</param>
     internal void ShowPlan(string[] change) => Print(node.Call(["TORC.CLUSTER", "PLAN", .. change]));
 
-    /// <summary>Shows the plan, asks for the change, and follows it to its end.</summary>
+    /// <summary>Requests the change, prints its plan, and waits until it completes.</summary>
     internal async Task Run(string[] change)
     {
         await Decide(change, static plan =>
@@ -36,10 +41,12 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         await Watch(takesNodesOut: change[0] is "LEAVE" or "REMOVE" or "REPLACE");
     }
 
-    /// <summary>Asks for a change that moves nothing, and says nothing of it.</summary>
+    /// <summary>
+    /// Requests a change and waits until it is accepted, without printing a plan or waiting for data to move.
+    /// </summary>
     internal Task Set(string[] change) => Decide(change, static plan => plan["request"]!.Integer);
 
-    /// <summary>Gives a keyspace a policy, if one is named, and tells the one that it has.</summary>
+    /// <summary>Sets a database's conflict policy if one is given, and prints the current policy.</summary>
     internal void RunPolicy(string[] words, string? policy, bool isPlan)
     {
         if (words is not [string keyspace] || isPlan)
@@ -66,8 +73,10 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
             "The cluster can make changes without those voters. Now remove them with 'torc remove'.");
     }
 
-    /// <summary>A bar that moves until no change is under way.</summary>
-    /// <param name="takesNodesOut">What is watched is meant to remove members: the node that is asked may be one of them.</param>
+    /// <summary>Shows progress until no change is under way.</summary>
+    /// <param name="takesNodesOut">
+    /// Whether the change removes members, so that the removal of the connected node is not an error.
+    /// </param>
     internal async Task Watch(bool takesNodesOut = false)
     {
         (bool isChanging, long left, _) = Status();
@@ -107,12 +116,17 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
                 await Follow((left, waits) =>
                 {
                     task.Value = total - Math.Min(left, total);
-                    task.Description = Markup.Escape($"{Screen.Count(left)} of {Screen.Count(total)} partitions left to move{(waits.Length > 0 ? ". " : "")}{waits}");
+                    task.Description = Markup.Escape(
+                        $"{Screen.Count(left)} of {Screen.Count(total)} partitions left to move"
+                        + $"{(waits.Length > 0 ? ". " : "")}{waits}");
                 });
             });
     }
 
-    /// <summary>Where no bar moves, what the change waits for is one line once it has stood so for a while.</summary>
+    /// <summary>
+    /// Returns a progress callback for use without a terminal. It prints the reason why the change is waiting, once
+    /// that reason has persisted for several polls.
+    /// </summary>
     private static Action<long, string> LineOfWaits()
     {
         string last = "";
@@ -138,7 +152,9 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         }
     }
 
-    /// <summary>Whether a change is under way, how many partitions it has left to move, and in words what it waits for.</summary>
+    /// <summary>
+    /// Returns whether a change is under way, the number of partitions left to move, and the reasons why it is waiting.
+    /// </summary>
     private (bool IsChanging, long Left, string Waits) Status()
     {
         RespValue status = node.Call(["TORC.CLUSTER", "STATUS"]);
@@ -149,7 +165,10 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         return (status["changing"]!.Integer != 0, status["moves-planned"]!.Integer + status["moves-begun"]!.Integer, waits);
     }
 
-    /// <summary>Asks for something and waits until it is decided; who does not see that is told that it may be.</summary>
+    /// <summary>
+    /// Submits a request and waits until the cluster accepts or rejects it. If the wait is interrupted, warns the user
+    /// that the request may still take effect.
+    /// </summary>
     private async Task Decide(string[] words, Func<RespValue, long> numberOf)
     {
         try

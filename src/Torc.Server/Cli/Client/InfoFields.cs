@@ -11,7 +11,7 @@ internal sealed class InfoFields(string text)
     /// <summary>Returns 0 for a field that the server does not have.</summary>
     internal long Number(string name) => long.TryParse(this[name], out long number) ? number : 0;
 
-    /// <summary>Reads one figure of a field such as <c>db0:keys=5,expires=1</c>, or 0 if it is absent.</summary>
+    /// <summary>Reads one subfield of a field such as <c>db0:keys=5,expires=1</c>, or 0 if it is absent.</summary>
     internal long Number(string name, string figure) => (this[name] ?? "").Split(',')
         .Sum(pair => pair.Split('=') is [var key, var value] && key == figure && long.TryParse(value, out long number)
             ? number

@@ -8,17 +8,17 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Client;
 
-/// <summary>What a command needs to be let in by a node.</summary>
-/// <param name="ClientsTls">For the ports for clients; null: plain.</param>
-/// <param name="HttpTls">The same for the HTTP port.</param>
+/// <summary>The credentials, TLS configuration and timeout with which a CLI command connects to a node.</summary>
+/// <param name="ClientsTls">The TLS configuration for the client ports, or null for plaintext.</param>
+/// <param name="HttpTls">The TLS configuration for the HTTP port, or null for plaintext.</param>
 internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
 {
     internal static NodeAccess Plain { get; } = new(null, null);
 
-    /// <summary>Empty: none.</summary>
+    /// <summary>The password, or empty to skip authentication.</summary>
     internal string Password { get; init; } = "";
 
-    /// <summary>Whose it is; empty: the default user's.</summary>
+    /// <summary>The user to authenticate as, or empty for the default user.</summary>
     internal string User { get; init; } = "";
 
     /// <summary>The command that logs in; null without a password.</summary>
@@ -27,7 +27,10 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
     /// <summary>How long to wait for the node each time; 0 means no limit.</summary>
     internal int TimeoutMs { get; init; } = ConnectionOptions.DefaultTimeoutMs;
 
-    /// <summary>The node has withheld part of an answer, which counts as asking for the password.</summary>
+    /// <summary>
+    /// Whether to send the password without waiting for a challenge, because the node omitted part of an earlier,
+    /// anonymous response.
+    /// </summary>
     internal bool WasAskedToLogIn { get; init; }
 
     /// <summary>
@@ -40,7 +43,8 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
         {
             UseProxy = false,
             AllowAutoRedirect = false,
-            PooledConnectionLifetime = TimeSpan.Zero, // a reused connection is read without the socket's timeout
+            // Disable pooling, because reads on a reused connection ignore the socket's timeout.
+            PooledConnectionLifetime = TimeSpan.Zero,
             ConnectCallback = (_, _) => ValueTask.FromResult(ConnectHttp(address)),
         };
         string user = User.Length == 0 ? "default" : User;
@@ -68,7 +72,7 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
         }
     }
 
-    /// <summary>Without the password.</summary>
+    /// <summary>Returns only the user name, so that the password is never printed.</summary>
     public override string ToString() => User;
 
     private Stream ConnectHttp(HostAndPort address)
@@ -111,7 +115,7 @@ internal sealed class AccessOptions
 
     private readonly List<(TlsOption Meaning, Option Option)> _tls = [];
 
-    /// <summary>Adds them to a command.</summary>
+    /// <summary>Adds the connection options to a command.</summary>
     internal AccessOptions(Command command)
     {
         command.Add(_timeout);
@@ -119,7 +123,9 @@ internal sealed class AccessOptions
         command.Add(_user);
         foreach (TlsOption meaning in ClientTlsOptions.Options)
         {
-            Option option = meaning.Value is null ? new Option<bool>(meaning.Name) { Arity = ArgumentArity.Zero } : new Option<string>(meaning.Name) { HelpName = meaning.Value };
+            Option option = meaning.Value is null
+                ? new Option<bool>(meaning.Name) { Arity = ArgumentArity.Zero }
+                : new Option<string>(meaning.Name) { HelpName = meaning.Value };
             option.Description = meaning.Meaning;
             command.Add(option);
             _tls.Add((meaning, option));
@@ -135,7 +141,9 @@ internal sealed class AccessOptions
     };
 
     /// <param name="parsed">The command line.</param>
-    /// <param name="usesVariables">False: only what stands there counts.</param>
+    /// <param name="usesVariables">
+    /// Whether environment variables supply defaults for options that are not on the command line.
+    /// </param>
     internal NodeAccess Read(ParseResult parsed, bool usesVariables = true)
     {
         Func<string, string?> variable = usesVariables ? Environment.GetEnvironmentVariable : static _ => null;

@@ -7,8 +7,8 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Cli.Client;
 
 /// <summary>
-/// One connection to a node's door for Redis clients, for the commands of the command line that change something: those take the password
-/// that every client needs. It waits for each reply, and not for long.
+/// A blocking connection to a node's Redis port. CLI commands that modify the cluster use it, and so authenticate like
+/// any other client. Each call waits for its reply, subject to a timeout.
 /// </summary>
 internal sealed class NodeConnection : IDisposable
 {
@@ -20,13 +20,16 @@ internal sealed class NodeConnection : IDisposable
         Address = address;
     }
 
-    /// <summary>For pipelines.</summary>
+    /// <summary>The underlying socket, for callers that pipeline commands.</summary>
     internal RespSocket Socket => _socket;
 
-    /// <summary>The node's Redis address, also when it was opened by its HTTP address.</summary>
+    /// <summary>The node's Redis address, even if the connection was opened with its HTTP address.</summary>
     internal HostAndPort Address { get; }
 
-    /// <summary>Takes either address of a node. Throws <see cref="IOException"/> with one line that says what is wrong.</summary>
+    /// <summary>
+    /// Connects to a node, given its Redis or HTTP address. Throws an <see cref="IOException"/> with a one-line message
+    /// on failure.
+    /// </summary>
     internal static NodeConnection Open(string address, NodeAccess access)
     {
         HostAndPort given = ConnectionOptions.ParseNode(address);
@@ -42,7 +45,7 @@ internal sealed class NodeConnection : IDisposable
         }
     }
 
-    /// <summary>The same with the port for Redis clients only.</summary>
+    /// <summary>Connects to a Redis address, without falling back to port discovery over HTTP.</summary>
     internal static NodeConnection OpenExactly(HostAndPort address, NodeAccess access, RespReplyLimits? limits = null)
     {
         RespSocket socket;
@@ -72,7 +75,7 @@ internal sealed class NodeConnection : IDisposable
         }
     }
 
-    /// <summary>Gives the password, and finds out whether that is a port for Redis clients at all.</summary>
+    /// <summary>Authenticates if there is a password, and verifies that the port speaks the Redis protocol.</summary>
     private void Greet(HostAndPort address, NodeAccess access)
     {
         try
@@ -85,7 +88,8 @@ internal sealed class NodeConnection : IDisposable
         }
         catch (RefusedException) when (access.Login is null)
         {
-            // It speaks the protocol. What it refuses it says again.
+            // Even an error reply proves that the server speaks RESP. The caller's first command reports the error if
+            // it persists.
         }
         catch (NoResponseException error)
         {
@@ -99,14 +103,19 @@ internal sealed class NodeConnection : IDisposable
         }
     }
 
-    /// <summary>For commands that take long. It never shortens the wait that <c>--timeout</c> allows.</summary>
+    /// <summary>
+    /// Raises the reply timeout for slow commands. It never shortens the wait that <c>--timeout</c> allows.
+    /// </summary>
     internal void WaitAtLeast(int replyLimitMs)
     {
         if (_socket.ReplyLimitMs != 0)
             _socket.ReplyLimitMs = Math.Max(_socket.ReplyLimitMs, replyLimitMs);
     }
 
-    /// <summary>The reply. Throws <see cref="RefusedException"/> for an error, and <see cref="IOException"/> when the node does not answer.</summary>
+    /// <summary>
+    /// Sends a command and returns its reply. Throws <see cref="RefusedException"/> for an error reply, and
+    /// <see cref="IOException"/> if the node does not respond.
+    /// </summary>
     internal RespValue Call(params ReadOnlySpan<string> arguments)
     {
         using var command = new ByteWriter();
@@ -126,13 +135,13 @@ internal sealed class NodeConnection : IDisposable
     public void Dispose() => _socket.Dispose();
 }
 
-/// <summary>Something answers there, and not as a server for Redis clients does.</summary>
+/// <summary>A server responded at the address, but not in the expected protocol.</summary>
 internal sealed class OtherProtocolException(string message, Exception inner) : IOException(message, inner);
 
-/// <summary>A node answered with an error; the message is what it said.</summary>
+/// <summary>A request was rejected. The message is the node's error reply, or the CLI's own explanation.</summary>
 internal sealed class RefusedException(string message) : Exception(message)
 {
-    /// <summary>The message without a first word that is for programs.</summary>
+    /// <summary>The message without a leading ERR or UNAVAILABLE error code.</summary>
     internal string Words => Message.StartsWith("ERR ", StringComparison.Ordinal) || Message.StartsWith("UNAVAILABLE ", StringComparison.Ordinal)
         ? Message[(Message.IndexOf(' ', StringComparison.Ordinal) + 1)..]
         : Message;

@@ -6,8 +6,8 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Cli.Client;
 
 /// <summary>
-/// One connection to a server that speaks RESP, for commands that wait for each reply. Whatever goes wrong with it is an <see cref="IOException"/>;
-/// it is of no use then.
+/// A blocking RESP connection for CLI commands. Every failure is reported as an <see cref="IOException"/>, after which
+/// the connection is unusable.
 /// </summary>
 internal sealed class RespSocket : IDisposable
 {
@@ -27,25 +27,25 @@ internal sealed class RespSocket : IDisposable
         _reader = new RespReplyReader(limits);
     }
 
-    /// <param name="host">A name or an address.</param>
-    /// <param name="port">Its port.</param>
-    /// <param name="tls">Null: plain.</param>
-    /// <param name="limits">Of a reply.</param>
-    /// <param name="limitMs">How long connecting may take, and then each reply until <see cref="ReplyLimitMs"/> says otherwise.</param>
+    /// <param name="host">The server's host name or IP address.</param>
+    /// <param name="port">The server's port.</param>
+    /// <param name="tls">The TLS configuration, or null for plaintext.</param>
+    /// <param name="limits">The size limits for a reply.</param>
+    /// <param name="limitMs">The connect timeout, which is also the initial <see cref="ReplyLimitMs"/>.</param>
     internal static RespSocket Connect(string host, int port, TlsClient? tls, RespReplyLimits limits, int limitMs)
     {
         Socket socket = ClientSocket.Connect(host, port, limitMs);
         return new RespSocket(socket, tls is null ? null : ClientSocket.Secure(socket, tls, host), limits);
     }
 
-    /// <summary>How long a reply may take; 0: for ever.</summary>
+    /// <summary>The timeout of each read or write, or 0 for no timeout.</summary>
     internal int ReplyLimitMs
     {
         get => _limitMs;
         set => _limitMs = _socket.ReceiveTimeout = _socket.SendTimeout = value;
     }
 
-    /// <summary>The other side ended it, and nothing that it sent waits to be read.</summary>
+    /// <summary>Whether the server has closed the connection and no unread replies remain.</summary>
     internal bool HasEnded
     {
         get
@@ -61,7 +61,10 @@ internal sealed class RespSocket : IDisposable
         }
     }
 
-    /// <summary>As the system sees it. TLS ends with a notice, so that bytes wait to be read on a connection that is over.</summary>
+    /// <summary>
+    /// Whether the kernel reports the TCP state ESTABLISHED. With TLS, readable bytes do not prove that the connection
+    /// is open, because they may be the close_notify alert.
+    /// </summary>
     private bool IsEstablished
     {
         get
@@ -91,7 +94,7 @@ internal sealed class RespSocket : IDisposable
         }
     }
 
-    /// <summary>The next reply, or push message.</summary>
+    /// <summary>Reads the next reply or push message.</summary>
     internal RespValue Read()
     {
         while (true)
@@ -107,7 +110,7 @@ internal sealed class RespSocket : IDisposable
         }
     }
 
-    /// <summary>Ends it, also under a <see cref="Read"/> of another thread, which fails then.</summary>
+    /// <summary>Closes the socket, which makes a <see cref="Read"/> that is blocked on another thread fail.</summary>
     public void Dispose() => _socket.Dispose();
 
     private void Receive()

@@ -4,13 +4,14 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Server.Cli.Config;
 
-/// <param name="Number">Counts from 1.</param>
-/// <param name="Value">Null: the key was deleted.</param>
+/// <param name="Number">The version number, starting at 1.</param>
+/// <param name="Value">The value, or null if the key was deleted.</param>
 internal sealed record KeyVersion(long Number, DateTimeOffset Time, string Author, string Note, string? Value);
 
 /// <summary>
-/// The values that a string has had, in a stream beside it. A key and its stream are changed in one transaction. The stream's name begins otherwise, so that watchers of the
-/// key's prefix do not hear of it, and has the key's hash tag, so that both lie in one partition.
+/// The version history of a string key, stored in a companion stream that is updated in the same transaction. The
+/// stream has a different prefix, so that watchers of the key's prefix are not notified of it, and shares the key's
+/// hash tag, so that both are in the same partition.
 /// </summary>
 internal sealed class KeyHistory(NodeConnection node, string key)
 {
@@ -21,7 +22,10 @@ internal sealed class KeyHistory(NodeConnection node, string key)
 
     private string Stream => key.AsSpan().ContainsAny('{', '}') ? $"{Prefix}:{key}" : $"{Prefix}{{{key}}}";
 
-    /// <summary>Oldest first. A value that another program has written is the last one, without a time.</summary>
+    /// <summary>
+    /// Returns the versions, oldest first. If another program has changed the key since, the current value is appended
+    /// as a version without a time.
+    /// </summary>
     internal List<KeyVersion> Read()
     {
         List<KeyVersion> versions = [.. node.Call("XRANGE", Stream, "-", "+").Items.Select(VersionOf)];
@@ -34,7 +38,10 @@ internal sealed class KeyHistory(NodeConnection node, string key)
         return versions;
     }
 
-    /// <summary>Gives the key the value that follows from its versions. Null: it has that already.</summary>
+    /// <summary>
+    /// Writes the value that the callback chooses based on the history. Returns the new version number, or null if the
+    /// key already has that value.
+    /// </summary>
     internal long? Change(Func<List<KeyVersion>, (string? Value, string Note)> choose, string author)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
@@ -60,10 +67,17 @@ internal sealed class KeyHistory(NodeConnection node, string key)
     private static KeyVersion VersionOf(RespValue entry)
     {
         string? Field(string name) => entry.Items[1].Items.Chunk(2).FirstOrDefault(pair => pair[0].Text == name)?[1].Text;
-        long ms = long.TryParse(entry.Items[0].Text.Split('-')[0], CultureInfo.InvariantCulture, out long id) ? Math.Clamp(id, 1, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()) : 1;
-        return new KeyVersion(long.TryParse(Field("version"), CultureInfo.InvariantCulture, out long number) ? number : 0, DateTimeOffset.FromUnixTimeMilliseconds(ms), Field("by") ?? "", Field("note") ?? "", Field("value"));
+        long ms = long.TryParse(entry.Items[0].Text.Split('-')[0], CultureInfo.InvariantCulture, out long id)
+            ? Math.Clamp(id, 1, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+            : 1;
+        return new KeyVersion(
+            long.TryParse(Field("version"), CultureInfo.InvariantCulture, out long number) ? number : 0,
+            DateTimeOffset.FromUnixTimeMilliseconds(ms), Field("by") ?? "", Field("note") ?? "", Field("value"));
     }
 
     private void Append(KeyVersion version) =>
-        node.Call(["XADD", Stream, "MAXLEN", $"{VersionsMax}", "*", "version", $"{version.Number}", "by", version.Author, "note", version.Note, .. version.Value is null ? [] : (string[])["value", version.Value]]);
+        node.Call([
+            "XADD", Stream, "MAXLEN", $"{VersionsMax}", "*",
+            "version", $"{version.Number}", "by", version.Author, "note", version.Note,
+            .. version.Value is null ? [] : (string[])["value", version.Value]]);
 }

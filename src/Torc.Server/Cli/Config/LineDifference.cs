@@ -1,16 +1,21 @@
 namespace Torc.Server.Cli.Config;
 
-/// <summary>The lines that one text has and another has not, by their longest common subsequence.</summary>
+/// <summary>Computes a line-based diff of two texts from their longest common subsequence.</summary>
 internal static class LineDifference
 {
-    /// <summary>Beyond so many pairs of lines, all between the common beginning and end count as changed.</summary>
+    /// <summary>
+    /// The size limit of the LCS table. Above it, all lines between the common prefix and suffix are reported as
+    /// changed.
+    /// </summary>
     private const long PairsMax = 16_000_000;
 
-    /// <summary>Each with - or + in front. Null is a text without any line.</summary>
+    /// <summary>Returns the removed and added lines, prefixed with - and +. A null text has no lines.</summary>
     internal static IEnumerable<string> Of(string? before, string? after)
     {
         (string[] old, string[] now) = (before?.Split('\n') ?? [], after?.Split('\n') ?? []);
-        int front = old.AsSpan().CommonPrefixLength(now), back = Enumerable.Range(1, Math.Min(old.Length, now.Length) - front).TakeWhile(place => old[^place] == now[^place]).Count();
+        int front = old.AsSpan().CommonPrefixLength(now),
+            back = Enumerable.Range(1, Math.Min(old.Length, now.Length) - front)
+                .TakeWhile(place => old[^place] == now[^place]).Count();
         (old, now) = (old[front..^back], now[front..^back]);
         int[,]? common = (long)old.Length * now.Length <= PairsMax ? CommonFrom(old, now) : null;
         for (int left = 0, right = 0; left < old.Length || right < now.Length;)

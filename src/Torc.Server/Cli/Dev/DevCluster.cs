@@ -10,14 +10,16 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// A development cluster, or nodes that join one: starts them, shows how they come up, names at once any that dies, and takes them all
-/// down when it is told to stop.
+/// Supervises the node processes of <c>torc dev</c>, which either form a development cluster or join one. It starts
+/// them, reports their progress and any crash, and stops them all on a termination signal.
 /// </summary>
-/// <param name="console">For people.</param>
-/// <param name="plans">The nodes.</param>
-/// <param name="access">How they are reached.</param>
-/// <param name="letIn">Has a running cluster take the nodes in; null when they make one themselves.</param>
-internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan> plans, NodeAccess access, Func<CancellationToken, Task>? letIn = null) : IDisposable
+/// <param name="console">Receives the status messages.</param>
+/// <param name="plans">The nodes to start.</param>
+/// <param name="access">The settings for connecting to the nodes.</param>
+/// <param name="letIn">Adds the nodes to a running cluster. Null if they form a new cluster.</param>
+internal sealed class DevCluster(
+    IAnsiConsole console, IReadOnlyList<DevNodePlan> plans, NodeAccess access,
+    Func<CancellationToken, Task>? letIn = null) : IDisposable
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(15);
     private const int ReadyPollMs = 100;
@@ -26,7 +28,7 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     private readonly List<DevNode> _nodes = [];
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Null for a cluster that does not scale.</summary>
+    /// <summary>Starts and stops nodes for the autoscaler. Null if autoscaling is off.</summary>
     internal DevProvisioner? Supply { get; init; }
 
     internal async Task<int> Run()
@@ -61,7 +63,10 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         _stop.TrySetResult();
     }
 
-    /// <summary>False: the nodes are no members, and it was said why.</summary>
+    /// <summary>
+    /// Joins the running cluster, if there is one. Returns false if that fails or is interrupted, after printing any
+    /// error.
+    /// </summary>
     private async Task<bool> TryLetIn()
     {
         if (letIn is null)
@@ -93,7 +98,10 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         }
         return await _console.Status().StartAsync($"starting {Nodes(_nodes.Count)}", context => PollUntilReady(
             static _ => { },
-            waiting => context.Status(waiting.Count == 0 ? "ready" : Markup.Escape($"waiting for {string.Join(", ", waiting.Select(static node => $"node {node.Plan.Number}"))}"))));
+            waiting => context.Status(waiting.Count == 0
+                ? "ready"
+                : Markup.Escape(
+                $"waiting for {string.Join(", ", waiting.Select(static node => $"node {node.Plan.Number}"))}"))));
     }
 
     private async Task<bool> PollUntilReady(Action<DevNode> onReady, Action<IReadOnlyList<DevNode>> onWaiting)
@@ -157,7 +165,9 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     {
         Table table = Screen.Table("node", "Redis clients", "cluster clients", "HTTP", "process", "data");
         foreach (DevNode node in _nodes)
-            table.AddRow($"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node), $"{HttpScheme}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
+            table.AddRow(
+                $"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node),
+                $"{HttpScheme}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
         Screen.WriteWhole(table);
         if (Supply is not null)
             WriteToCopy(Supply.SwitchOn(plans));
@@ -167,12 +177,14 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
 
     private string HttpScheme => access.HttpTls is null ? "http" : "https";
 
-    /// <summary>The node says: it goes without when the port was taken.</summary>
+    /// <summary>
+    /// Asks the node for its Redis Cluster client address, because the node runs without that port if it was in use.
+    /// </summary>
     private async Task<string> ClusterAddressOf(DevNode node) => await Get(node, "/v1/node") is { } json
         ? JsonSerializer.Deserialize(json, StatusJson.Default.NodeStatus)?.ClusterAddress ?? ""
         : "";
 
-    /// <summary>Commands are never wrapped.</summary>
+    /// <summary>Writes a line without word wrapping, so that the user can copy the commands and paths in it.</summary>
     private void WriteToCopy(string line) => _console.Profile.Out.Writer.WriteLine(line);
 
     private async Task WatchUntilStopped()
@@ -201,7 +213,9 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         }
     }
 
-    /// <summary>Starts a node for the controller, and waits until it listens. Returns why it did not, or null.</summary>
+    /// <summary>
+    /// Starts a node for the autoscaler and waits until it listens. Returns an error message, or null on success.
+    /// </summary>
     private async Task<string?> Add(DevNodePlan plan, List<DevNode> alive)
     {
         var node = DevNode.Start(plan);
@@ -216,7 +230,10 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         return null;
     }
 
-    /// <summary>Ends a node that has left. One that was started elsewhere, or again by hand, is left alone.</summary>
+    /// <summary>
+    /// Stops a node that has left the cluster, and deletes its data. Ignores nodes that were started elsewhere or
+    /// restarted manually.
+    /// </summary>
     private async Task GiveBack(string peerAddress, List<DevNode> alive)
     {
         if (alive.Find(node => $"{node.Plan.PeerAddress}" == peerAddress) is not { } node)
@@ -232,7 +249,9 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
 
     private void ShowDeath(DevNode node, string verb)
     {
-        _console.MarkupLine($"[red]node {node.Plan.Number} (process {node.ProcessId}) {verb}[/]: {Markup.Escape(node.HowItEnded())}. Its log is {Markup.Escape(node.Plan.LogFile)}; the last lines:");
+        _console.MarkupLine(
+            $"[red]node {node.Plan.Number} (process {node.ProcessId}) {verb}[/]: {Markup.Escape(node.HowItEnded())}. "
+            + $"Its log is {Markup.Escape(node.Plan.LogFile)}; the last lines:");
         foreach (string line in node.LastLines)
             _console.WriteLine("  " + line);
     }

@@ -6,18 +6,21 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// The <c>cluster-name</c> of a development cluster, drawn at random with its directory. All development clusters use the same ports by default. Without the name, a
-/// node of another cluster that finds a dead node's port free would be taken for that node, come back without its data.
+/// The <c>cluster-name</c> of a development cluster, generated randomly and stored in its directory. All development
+/// clusters use the same default ports. Without a unique name, a node of another cluster that takes over a dead node's
+/// port would be mistaken for that node restarting without its data.
 /// </summary>
 internal static class DevClusterName
 {
     private const string FileName = "cluster-name";
     private const int RandomBytes = 4;
 
-    /// <summary>The plans of nodes that know the name of the cluster in this directory; it gets one when it has none.</summary>
+    /// <summary>
+    /// Adds the cluster name stored in this directory to each node's arguments, and generates the name if necessary.
+    /// </summary>
     internal static IReadOnlyList<DevNodePlan> AddTo(IReadOnlyList<DevNodePlan> plans, string root) => Add(plans, Of(root));
 
-    /// <summary>The plans of nodes that know this name.</summary>
+    /// <summary>Adds the given cluster name to each node's arguments.</summary>
     internal static IReadOnlyList<DevNodePlan> Add(IReadOnlyList<DevNodePlan> plans, string name)
     {
         string option = $"{SettingTable.ClusterName.Option}={name}";

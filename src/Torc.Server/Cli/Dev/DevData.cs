@@ -5,17 +5,18 @@ using Torc.Server.Platform.Data;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// What earlier runs left in the directory of a development cluster: each node has its own beneath, <c>node-0</c> and so on. Read before anything starts, so
-/// that a cluster comes back whole, with the nodes that joined it.
+/// The state that earlier runs left in a development cluster's directory, which has one subdirectory per node
+/// (<c>node-0</c> and so on). It is read at startup so that all members are restarted, including those that joined
+/// later.
 /// </summary>
-/// <param name="Root">The directory.</param>
-/// <param name="FirstNodes">Peer addresses of the nodes that made the cluster; empty when there is none yet.</param>
-/// <param name="Members">Numbers of the nodes that belong to it.</param>
-/// <param name="Joined">Those of them that joined later.</param>
-/// <param name="Next">A number that no node had.</param>
+/// <param name="Root">The cluster's directory.</param>
+/// <param name="FirstNodes">The peer addresses of the founding nodes, or empty if no cluster exists yet.</param>
+/// <param name="Members">The node numbers of all current members.</param>
+/// <param name="Joined">The members that joined after the cluster was created.</param>
+/// <param name="Next">The next unused node number.</param>
 internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int> Members, IReadOnlyList<int> Joined, int Next)
 {
-    /// <summary>Numbers of nodes that made the cluster and have left it.</summary>
+    /// <summary>The numbers of the founding nodes that have left the cluster.</summary>
     internal IReadOnlyList<int> Left { get; init; } = [];
 
     private const string Prefix = "node-";
@@ -31,12 +32,16 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         var found = new SortedDictionary<int, Identity>();
         foreach (string directory in Directory.Exists(root) ? Directory.GetDirectories(root, Prefix + "*") : [])
         {
-            if (!int.TryParse(Path.GetFileName(directory)[Prefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out int node) || ReadIdentity(directory) is not { } identity)
+            if (!int.TryParse(
+                Path.GetFileName(directory)[Prefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture,
+                out int node)
+                || ReadIdentity(directory) is not { } identity)
                 continue;
             next = Math.Max(next, node + 1);
             found.Add(node, identity);
         }
-        // Who left while it was down does not know: the newest map does.
+        // A node that was removed while it was down still lists itself as a member, so use the newest cluster map of
+        // any node.
         ClusterMap? newest = found.Values.Select(MapOf).OfType<ClusterMap>().MaxBy(static map => map.Epoch);
         foreach ((int node, Identity identity) in found)
         {
@@ -51,11 +56,16 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         string[] founders = firstNodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return new DevData(root, firstNodes, [.. members], [.. joined], Math.Max(next, newest?.NextNodeId() ?? 0))
         {
-            Left = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node) && (found.ContainsKey(node) || newest?.Nodes.Any(member => member.PeerAddress == founders[node]) == false))],
+            Left = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node)
+                && (found.ContainsKey(node)
+                    || newest?.Nodes.Any(member => member.PeerAddress == founders[node]) == false))],
         };
     }
 
-    /// <summary>Null where there is none that can be read: the node itself says what is wrong with it.</summary>
+    /// <summary>
+    /// Returns null if the identity file is missing or unreadable. The node reports such a problem itself when it
+    /// starts.
+    /// </summary>
     private static Identity? ReadIdentity(string directory)
     {
         try
@@ -68,7 +78,7 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         }
     }
 
-    /// <summary>One that made a cluster, or was taken into one, and did not leave it.</summary>
+    /// <summary>Whether a node founded or joined the cluster and has not been removed since.</summary>
     private static bool IsMember(Identity identity, ClusterMap? newest)
     {
         if (MapOf(identity) is null)

@@ -4,16 +4,21 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>Commands for people who just started nodes. Each works as it stands, with nothing installed beside torc.</summary>
+/// <summary>
+/// The example commands that <c>torc dev</c> prints after startup. They can be pasted unchanged, and need only the torc
+/// executable.
+/// </summary>
 internal static class DevHints
 {
-    /// <summary>Of fewer no majority is left when one is lost.</summary>
+    /// <summary>With fewer replicas, losing one leaves no majority.</summary>
     private const int CopiesMin = 3;
 
-    /// <param name="nodes">Those that run.</param>
-    /// <param name="torc">What this program was started by.</param>
-    /// <param name="isCluster">They are a cluster; else they joined one, which goes on without them.</param>
-    /// <param name="httpScheme">With or without TLS.</param>
+    /// <param name="nodes">The running nodes.</param>
+    /// <param name="torc">The command with which the user invoked this program.</param>
+    /// <param name="isCluster">
+    /// True if the nodes are the entire cluster, and false if they joined one that keeps running without them.
+    /// </param>
+    /// <param name="httpScheme">Either http or https.</param>
     internal static IEnumerable<string> Try(IReadOnlyList<DevNode> nodes, string torc, bool isCluster, string httpScheme)
     {
         DevNodePlan first = nodes[0].Plan, last = nodes[^1].Plan;
@@ -35,7 +40,7 @@ internal static class DevHints
             : "Ctrl-C stops the nodes that were started here; the rest of the cluster keeps running.";
     }
 
-    /// <summary>Without one of the nodes a quorum of each key is there.</summary>
+    /// <summary>Whether the replication factor leaves every key a quorum when one node is down.</summary>
     private static bool HasCopies(DevNodePlan node)
     {
         string option = $"--{SettingTable.ReplicationFactor.Name}=";
@@ -43,7 +48,7 @@ internal static class DevHints
         return given is null || (int.TryParse(given.AsSpan(option.Length), out int copies) && copies >= CopiesMin);
     }
 
-    /// <summary>The command that starts a node by itself.</summary>
+    /// <summary>Returns the command line that starts one node manually.</summary>
     internal static string Serve(DevNodePlan plan, string torc) => $"{torc} serve {string.Join(' ', plan.Arguments.Select(SelfInvocation.Quoted))}";
 
     private static string Cli(string torc, DevNodePlan node) =>

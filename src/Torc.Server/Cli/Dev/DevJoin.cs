@@ -8,7 +8,10 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>More nodes for the development cluster that runs: found by its ports, started with seeds, taken in when they ask for it.</summary>
+/// <summary>
+/// Implements <c>torc dev --join</c>. It finds the running development cluster by probing its ports, plans new nodes
+/// with the members as seeds, and approves their join requests.
+/// </summary>
 internal sealed class DevJoin
 {
     private readonly HostAndPort _member;
@@ -23,7 +26,9 @@ internal sealed class DevJoin
 
     internal IReadOnlyList<DevNodePlan> Plans { get; }
 
-    /// <summary>Null after the failure was printed.</summary>
+    /// <summary>
+    /// Finds the cluster and plans the new nodes. Returns null, after printing the error, if its status cannot be read.
+    /// </summary>
     internal static async Task<DevJoin?> Find(DevOptions wish, CancellationToken cancelled)
     {
         NodeAccess access = wish.AccessWithPassword;
@@ -40,15 +45,20 @@ internal sealed class DevJoin
         NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
         HostAndPort member = NodePorts.ForClients(door, access)
             ?? throw new IOException($"the node at {door} no longer responds");
-        // Where the cluster was started from another directory, the new node's data still lies beside the others'.
-        if (wish.Settings.IsDefault(SettingTable.Data) && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root && Directory.Exists(root))
+        // Put the new node's data next to the other nodes' data, even if the cluster was started from another
+        // directory.
+        if (wish.Settings.IsDefault(SettingTable.Data)
+            && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root
+            && Directory.Exists(root))
             wish = wish with { Root = root };
         int first = Math.Max(DevData.Read(wish.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
         IReadOnlyList<DevNodePlan> plans = PlanNodes(wish, [.. up.Select(static node => node.PeerAddress)], first, wish.Nodes ?? 1);
-        return new DevJoin(member, access, wish.Settings.IsDefault(SettingTable.ClusterName) ? DevClusterName.Add(plans, Ask(member, access, SettingTable.ClusterName)) : plans);
+        return new DevJoin(member, access, wish.Settings.IsDefault(SettingTable.ClusterName)
+            ? DevClusterName.Add(plans, Ask(member, access, SettingTable.ClusterName))
+            : plans);
     }
 
-    /// <summary>So many nodes from a number on, on ports that are free.</summary>
+    /// <summary>Plans <paramref name="count"/> nodes on free ports, numbered from <paramref name="first"/>.</summary>
     internal static IReadOnlyList<DevNodePlan> PlanNodes(DevOptions wish, IReadOnlyList<string> seeds, int first, int count)
     {
         int[] numbers = [.. Enumerable.Range(first, count)];
@@ -56,7 +66,9 @@ internal sealed class DevJoin
         return DevPlanner.PlanJoin(wish, seeds, numbers, DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _));
     }
 
-    /// <summary>Waits until the nodes ask the cluster to be taken in, lets them, and shows how their part of the data moves to them.</summary>
+    /// <summary>
+    /// Waits until the new nodes ask to join, adds them to the cluster, and shows the progress of rebalancing.
+    /// </summary>
     internal async Task LetIn(CancellationToken cancelled)
     {
         string[] addresses = [.. Plans.Select(static plan => $"{plan.PeerAddress}")];
@@ -70,7 +82,7 @@ internal sealed class DevJoin
         await new ClusterChange(member, cancelled).Run(["JOIN", .. addresses]);
     }
 
-    /// <summary>What a setting of a member is.</summary>
+    /// <summary>Reads a setting from a cluster member with CONFIG GET.</summary>
     private static string Ask(HostAndPort member, NodeAccess access, Setting setting)
     {
         using NodeConnection node = NodeConnection.Open($"{member}", access);

@@ -5,24 +5,28 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>Where a node of a development cluster is.</summary>
-internal sealed record DevNodePlan(int Number, HostAndPort RespAddress, HostAndPort PeerAddress, HostAndPort HttpAddress, string Directory, IReadOnlyList<string> Arguments)
+/// <summary>The addresses, data directory and command-line arguments of one node of a development cluster.</summary>
+internal sealed record DevNodePlan(
+    int Number, HostAndPort RespAddress, HostAndPort PeerAddress, HostAndPort HttpAddress, string Directory,
+    IReadOnlyList<string> Arguments)
 {
     internal string LogFile => Directory + ".log";
 
-    /// <summary>For clients of PostgreSQL; 0: it has none.</summary>
+    /// <summary>The port for PostgreSQL clients, or 0 if it is disabled.</summary>
     internal int SqlPort { get; init; }
 
-    /// <summary>Clients have to give one, wherever the node was told it.</summary>
+    /// <summary>Whether clients need a password, regardless of where it was configured.</summary>
     internal bool HasPassword { get; init; }
 
-    /// <summary>What commands need to reach it, each option behind a space; empty for a node that takes them plain.</summary>
+    /// <summary>
+    /// The TLS arguments that CLI commands need for this node, with a leading space. Empty if it accepts plaintext.
+    /// </summary>
     internal string TlsOptions { get; init; } = "";
 }
 
 /// <summary>
-/// One node of a development cluster: a child process of the same executable. It holds the child's standard input
-/// open; the input ends when this process stops or dies, however it dies, and the child stops with it.
+/// One node of a development cluster, run as a child process of the same executable. The child exits when its standard
+/// input is closed, so it also stops if this process crashes or is killed.
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
@@ -44,7 +48,7 @@ internal sealed class DevNode : IDisposable
 
     internal int ProcessId { get; }
 
-    /// <summary>Completes when the process ended and its last lines are here.</summary>
+    /// <summary>Completes when the process has exited and all its log output has been read.</summary>
     internal Task Ended { get; }
 
     internal IReadOnlyList<string> LastLines => _lastLines.Snapshot();
@@ -59,7 +63,7 @@ internal sealed class DevNode : IDisposable
         return new DevNode(plan, process);
     }
 
-    /// <summary>How the process ended, in words.</summary>
+    /// <summary>Describes the exit status for the user.</summary>
     internal string HowItEnded()
     {
         int code = _process.ExitCode;
@@ -99,7 +103,7 @@ internal sealed class DevNode : IDisposable
         }
         catch (IOException)
         {
-            // The child is gone already, which is what closing its input asks for.
+            // The child has already exited, which was the purpose of closing its input.
         }
     }
 

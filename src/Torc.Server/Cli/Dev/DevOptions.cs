@@ -3,42 +3,56 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>What the user asked of <c>torc dev</c>.</summary>
-/// <param name="Nodes">Null: not said.</param>
-/// <param name="DataCentres">Over how many the nodes are spread.</param>
-/// <param name="Settings">Of node 0, with the defaults filled in.</param>
-/// <param name="Given">The options that go to every node, by setting.</param>
-/// <param name="ConfigFile">Goes to every node too.</param>
+/// <summary>The options of <c>torc dev</c>.</summary>
+/// <param name="Nodes">The number of nodes, or null if it was not specified.</param>
+/// <param name="DataCentres">The number of data centers to spread the nodes over.</param>
+/// <param name="Settings">The settings of node 0, including defaults.</param>
+/// <param name="Given">The explicitly specified settings by name, which are passed to every node.</param>
+/// <param name="ConfigFile">An optional settings file, which is also passed to every node.</param>
 internal sealed record DevOptions(int? Nodes, int DataCentres, SettingValues Settings, IReadOnlyDictionary<string, string> Given, string? ConfigFile)
 {
     internal const int NodesDefault = 3;
     internal const int NodesMax = 32;
 
-    /// <summary>Nodes on one machine reach each other over loopback when they listen everywhere.</summary>
+    /// <summary>
+    /// The host at which the nodes reach each other, which is loopback if they listen on all interfaces.
+    /// </summary>
     internal string Host => Settings.AdvertisedHost is "0.0.0.0" or "::" ? "127.0.0.1" : Settings.AdvertisedHost;
 
-    /// <summary>Beneath it each node has its directory.</summary>
+    /// <summary>The parent of the nodes' data directories.</summary>
     internal string Root { get; init; } = Path.GetFullPath(Settings.Get(SettingTable.Data));
 
     /// <summary>The CPUs that the nodes share.</summary>
     internal int Cpus { get; init; } = Environment.ProcessorCount;
 
-    /// <summary>How this process reaches the nodes; without a password.</summary>
+    /// <summary>The settings with which this process connects to the nodes, excluding the password.</summary>
     internal NodeAccess Access { get; init; } = NodeAccess.Plain;
 
-    /// <summary>The same with the password that the nodes were given, or else the one that <c>torc cli</c> would find.</summary>
+    /// <summary>
+    /// <see cref="Access"/> plus the nodes' configured password, or else the password from the environment, as in
+    /// <c>torc cli</c>.
+    /// </summary>
     internal NodeAccess AccessWithPassword =>
-        Access with { Password = Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given ? given : EnvironmentPassword.Read(Environment.GetEnvironmentVariable) ?? "" };
+        Access with
+        {
+            Password = Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given
+                ? given
+                : EnvironmentPassword.Read(Environment.GetEnvironmentVariable) ?? ""
+        };
 
-    /// <summary>How a person does.</summary>
+    /// <summary>The TLS options that a user needs to connect to the nodes.</summary>
     internal ClientTlsOptions Tls { get; init; } = new();
 
     internal HostAndPort Address(int port) => new(Host, port);
 
-    /// <summary>As if the user had given these settings, too.</summary>
+    /// <summary>Returns a copy with additional settings, as if the user had specified them.</summary>
     internal DevOptions With(params (Setting Setting, string Text)[] more) => this with
     {
-        Settings = Settings.With(more.ToDictionary(static given => given.Setting.Name, static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
-        Given = Given.Where(given => more.All(other => other.Setting.Name != given.Key)).Concat(more.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text))).ToDictionary(),
+        Settings = Settings.With(more.ToDictionary(
+            static given => given.Setting.Name,
+            static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
+        Given = Given.Where(given => more.All(other => other.Setting.Name != given.Key))
+            .Concat(more.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text)))
+            .ToDictionary(),
     };
 }

@@ -7,28 +7,33 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// Lays out a development cluster: each node has its own ports, directory and rack. With several data centres node i is in
-/// number i mod their count, and the replication factor is as many copies in each, unless it was given.
+/// Lays out a development cluster, giving each node its own ports, directory and rack. Nodes are assigned to data
+/// centers round-robin. Unless the user specifies the replication factor, its default is multiplied by the number of
+/// data centers.
 /// </summary>
 internal static class DevPlanner
 {
-    /// <summary>The nodes that make a cluster, and those that joined it since.</summary>
-    /// <param name="wish">Options that the user gave go to every node, with ports, data and the like replaced.</param>
-    /// <param name="data">What is there of earlier runs.</param>
+    /// <summary>Plans a cluster's founding nodes, and any nodes that joined it in earlier runs.</summary>
+    /// <param name="wish">
+    /// The user's options, which every node gets, except for per-node values such as ports and directories.
+    /// </param>
+    /// <param name="data">The state left by earlier runs.</param>
     /// <param name="nodes">Numbers of the nodes to start.</param>
-    /// <param name="ports">Theirs.</param>
+    /// <param name="ports">The ports assigned to those nodes.</param>
     internal static IReadOnlyList<DevNodePlan> Plan(DevOptions wish, DevData data, IReadOnlyList<int> nodes, DevPorts ports)
     {
         CheckDataCentres(wish, nodes.Count);
         string firstNodes = data.FirstNodes.Length > 0 ? data.FirstNodes : string.Join(',', nodes.Select((_, place) => PeerAddress(wish, ports, place)));
-        return [.. nodes.Select((node, place) => Make(wish, node, ports, place, nodes.Count, data.Joined.Contains(node) ? null : (SettingTable.FirstNodes, firstNodes)))];
+        return [.. nodes.Select((node, place) => Make(
+            wish, node, ports, place, nodes.Count,
+            data.Joined.Contains(node) ? null : (SettingTable.FirstNodes, firstNodes)))];
     }
 
-    /// <summary>Nodes that are to join a running cluster.</summary>
-    /// <param name="wish">As above.</param>
-    /// <param name="seeds">Peer addresses of its members.</param>
+    /// <summary>Plans nodes that will join a running cluster.</summary>
+    /// <param name="wish">The user's options.</param>
+    /// <param name="seeds">The peer addresses of the cluster's members.</param>
     /// <param name="nodes">Numbers of the nodes to start.</param>
-    /// <param name="ports">Theirs.</param>
+    /// <param name="ports">The ports assigned to those nodes.</param>
     internal static IReadOnlyList<DevNodePlan> PlanJoin(DevOptions wish, IReadOnlyList<string> seeds, IReadOnlyList<int> nodes, DevPorts ports) =>
         [.. nodes.Select((node, place) => Make(wish, node, ports, place, seeds.Count + nodes.Count, (SettingTable.Seeds, string.Join(',', seeds))))];
 
@@ -42,7 +47,7 @@ internal static class DevPlanner
         };
         foreach (Setting<int> kind in ports.Kinds)
             options[kind.Name] = Text($"{ports[kind, place]}");
-        // The port for cluster clients that the node finds by itself may be one which another node needs for something else.
+        // Disable the node's automatically derived Redis Cluster port if it collides with an assigned port.
         if (wish.Settings.Get(SettingTable.ClusterPort) < 0 && ports.All.Contains(SettingValues.AutomaticClusterPort(ports[SettingTable.Port, place])))
             options[SettingTable.ClusterPort.Name] = "off";
         if (node > 0 && wish.Settings.Get(UnixSocketSettings.File) is { Length: > 0 } socket)
@@ -58,7 +63,9 @@ internal static class DevPlanner
             arguments.AddRange(["--config", wish.ConfigFile]);
         foreach ((string name, string value) in options)
             arguments.Add($"--{name}={value}");
-        return new DevNodePlan(node, wish.Address(ports[SettingTable.Port, place]), PeerAddress(wish, ports, place), wish.Address(ports[SettingTable.HttpPort, place]), directory, arguments)
+        return new DevNodePlan(
+            node, wish.Address(ports[SettingTable.Port, place]), PeerAddress(wish, ports, place),
+            wish.Address(ports[SettingTable.HttpPort, place]), directory, arguments)
         {
             SqlPort = ports.Kinds.Contains(SqlSettings.Port) ? ports[SqlSettings.Port, place] : 0,
             HasPassword = wish.Settings.Get(SettingTable.RequirePass).Length > 0,
@@ -72,7 +79,8 @@ internal static class DevPlanner
     {
         options[SettingTable.DataCentre.Name] = Text($"dc{node % wish.DataCentres + 1}");
         if (wish.Settings.IsDefault(SettingTable.ReplicationFactor))
-            options[SettingTable.ReplicationFactor.Name] = Text($"{Math.Min(wish.Settings.Get(SettingTable.ReplicationFactor).Total * wish.DataCentres, ReplicaSet.ReplicasMax)}");
+            options[SettingTable.ReplicationFactor.Name] = Text($"{Math.Min(
+                wish.Settings.Get(SettingTable.ReplicationFactor).Total * wish.DataCentres, ReplicaSet.ReplicasMax)}");
     }
 
     private static void CheckDataCentres(DevOptions wish, int nodes)
@@ -84,7 +92,9 @@ internal static class DevPlanner
             throw new SettingException(
                 $"--dcs and {SettingTable.DataCentre.Name} cannot be used together, because both set a "
                     + "node's data center.");
-        string[] made = dataCentres == 1 ? [wish.Settings.Get(SettingTable.DataCentre)] : [.. Enumerable.Range(1, dataCentres).Select(static number => Text($"dc{number}"))];
+        string[] made = dataCentres == 1
+            ? [wish.Settings.Get(SettingTable.DataCentre)]
+            : [.. Enumerable.Range(1, dataCentres).Select(static number => Text($"dc{number}"))];
         foreach (DataCentreReplicas centre in wish.Settings.Get(SettingTable.ReplicationFactor).ByDataCentre)
         {
             if (!made.Contains(centre.DataCentre))
@@ -95,8 +105,8 @@ internal static class DevPlanner
     }
 
     /// <summary>
-    /// The nodes share one machine: unless the user chose, each gets its part of the processors and of the memory, and log
-    /// files small enough that making them for all nodes takes no time.
+    /// Divides this machine's CPUs and memory among the nodes, and uses small log segments so that they are quick to
+    /// create. Explicit settings take precedence.
     /// </summary>
     private static void AddShare(SortedDictionary<string, string> options, DevOptions wish, int nodes)
     {

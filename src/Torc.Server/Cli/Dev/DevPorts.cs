@@ -4,8 +4,9 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// The ports of a development cluster: node i adds i to each. Where a port is taken, its node and those behind it take the next free ones, so that the ports of
-/// a kind rise with the nodes: by the order of their peer ports nodes get their ids.
+/// The ports of a development cluster. Node i uses each base port plus i. If a port is in use, that node and the later
+/// ones move to the next free ports. Ports of one kind must stay in ascending order, because node IDs are assigned in
+/// the order of the peer ports.
 /// </summary>
 internal sealed class DevPorts
 {
@@ -19,17 +20,20 @@ internal sealed class DevPorts
         _ports = ports;
     }
 
-    /// <summary>Those that a node is told. The one for cluster clients is among them when it was given; else a node derives it from its first port.</summary>
+    /// <summary>
+    /// The port settings that are passed to each node. The Redis Cluster port is included only if the user set it;
+    /// otherwise each node derives it from its Redis port.
+    /// </summary>
     internal Setting<int>[] Kinds { get; }
 
-    /// <summary>Of the node at a place among those that are started.</summary>
+    /// <summary>A port of the node at this index in the list of nodes to start.</summary>
     internal int this[Setting<int> kind, int place] => _ports[kind.Name][place];
 
     internal IEnumerable<int> All => _ports.Values.SelectMany(static ports => ports);
 
-    /// <summary>Those that the settings ask for, each once.</summary>
-    /// <param name="nodes">Numbers of the nodes, rising.</param>
-    /// <param name="settings">Have the ports of node 0.</param>
+    /// <summary>Computes the ports that the settings request, and throws if any of them overlap.</summary>
+    /// <param name="nodes">The node numbers, in ascending order.</param>
+    /// <param name="settings">The settings, which contain the ports of node 0.</param>
     internal static DevPorts Wanted(IReadOnlyList<int> nodes, SettingValues settings)
     {
         var owners = new Dictionary<int, string>();
@@ -44,19 +48,27 @@ internal sealed class DevPorts
                         $"{kind.Name}: node {node} would need port {port}, but the highest port is {PortMax}. "
                             + "Use a lower port.");
                 if (!owners.TryAdd(port, string.Create(CultureInfo.InvariantCulture, $"{kind.Name} of node {node}")))
-                    throw new SettingException($"{kind.Name}: node {node} would use {port}, which is the {owners[port]}. Keep the ports {nodes[^1] + 1} or more apart.");
+                    throw new SettingException(
+                        $"{kind.Name}: node {node} would use {port}, which is the {owners[port]}. "
+                        + $"Keep the ports {nodes[^1] + 1} or more apart.");
             }
         }
-        Dictionary<string, int[]> ports = kinds.ToDictionary(static kind => kind.Name, kind => nodes.Select(node => settings.Get(kind) + node).ToArray(), StringComparer.Ordinal);
+        Dictionary<string, int[]> ports = kinds.ToDictionary(
+            static kind => kind.Name,
+            kind => nodes.Select(node => settings.Get(kind) + node).ToArray(),
+            StringComparer.Ordinal);
         if (!settings.IsDefault(SqlSettings.Port))
             return new DevPorts(kinds, ports);
 
-        // Nobody asked for the port of SQL, so it gives way to the others.
+        // The user did not choose the SQL port, so move it if it collides with another port.
         ports[SqlSettings.Port.Name] = Rising([.. nodes.Select(static node => SqlSettings.DevPort + node)], port => !owners.ContainsKey(port))!;
         return new DevPorts([.. kinds, SqlSettings.Port], ports);
     }
 
-    /// <summary>The same where all are free, else with others in place of those that are not; <paramref name="changes"/> names them for people.</summary>
+    /// <summary>
+    /// Returns a copy in which ports that are in use are replaced by free ones. <paramref name="changes"/> describes
+    /// the replacements for the user.
+    /// </summary>
     internal DevPorts Free(Func<int, bool> isFree, out IReadOnlyList<string> changes)
     {
         var told = new List<string>();
@@ -64,7 +76,11 @@ internal sealed class DevPorts
         foreach (Setting<int> kind in Kinds)
         {
             int[] wanted = _ports[kind.Name];
-            HashSet<int> others = [.. _ports.Where(pair => pair.Key != kind.Name).SelectMany(static pair => pair.Value), .. chosen.Values.SelectMany(static ports => ports)];
+            HashSet<int> others =
+            [
+                .. _ports.Where(pair => pair.Key != kind.Name).SelectMany(static pair => pair.Value),
+                .. chosen.Values.SelectMany(static ports => ports)
+            ];
             int[] found = Rising(wanted, port => !others.Contains(port) && isFree(port))
                 ?? throw new SettingException(
                     $"{kind.Name}: there are not {wanted.Length} free ports starting at {wanted[0]}. "

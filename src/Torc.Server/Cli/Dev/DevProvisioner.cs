@@ -8,12 +8,13 @@ using Torc.Server.Services.Scaling;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// What <c>torc dev --auto</c> adds: it switches the cluster's controller on, and starts and ends processes for it. The nodes ask by a Unix socket in a directory that
-/// only this user can enter (<see cref="ProcessProvisioner"/>).
+/// Implements <c>torc dev --auto</c>. It enables the cluster's autoscaler, and starts and stops node processes on its
+/// behalf. The nodes send their requests through a Unix socket in a directory that only this user can access (see
+/// <see cref="ProcessProvisioner"/>).
 /// </summary>
 internal sealed class DevProvisioner : IDisposable
 {
-    /// <summary>Short, so that a person sees it happen.</summary>
+    /// <summary>A short cooldown, so that the user can watch the cluster scale.</summary>
     private const int CoolDownSeconds = 15;
 
     private const int SocketPathBytesMax = 107;
@@ -27,7 +28,7 @@ internal sealed class DevProvisioner : IDisposable
     private readonly Dictionary<string, DevNodePlan[]> _orders = new(StringComparer.Ordinal);
     private int _next;
 
-    /// <param name="wish">What the user asked for.</param>
+    /// <param name="wish">The user's options.</param>
     internal DevProvisioner(DevOptions wish)
     {
         string path = Path.Combine(_directory.FullName, "nodes");
@@ -41,15 +42,20 @@ internal sealed class DevProvisioner : IDisposable
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
         Wish = wish.With((ScalingSettings.Socket, path));
-        // The nodes share this machine: none would ever get a whole processor.
+        // Lower the CPU threshold, because the nodes share this machine and none would ever get a full CPU.
         if (wish.Settings.IsDefault(ScalingSettings.ProcessorBudget))
-            Wish = Wish.With((ScalingSettings.ProcessorBudget, $"{Math.Clamp(100 * Environment.ProcessorCount / (GrowthFactor * Math.Clamp(wish.Nodes ?? DevOptions.NodesDefault, 1, DevOptions.NodesMax)), BudgetPercentMin, BudgetPercentMax)}"));
+            Wish = Wish.With((ScalingSettings.ProcessorBudget, $"{Math.Clamp(
+                100 * Environment.ProcessorCount
+                    / (GrowthFactor * Math.Clamp(wish.Nodes ?? DevOptions.NodesDefault, 1, DevOptions.NodesMax)),
+                BudgetPercentMin, BudgetPercentMax)}"));
     }
 
-    /// <summary>For nodes that know whom to ask.</summary>
+    /// <summary>The user's options, plus the settings that connect the nodes to this provisioner.</summary>
     internal DevOptions Wish { get; }
 
-    /// <summary>A cluster that has bounds from an earlier run keeps them. Returns a line for people.</summary>
+    /// <summary>
+    /// Enables autoscaling, keeping any size bounds from an earlier run. Returns a status message for the user.
+    /// </summary>
     internal string SwitchOn(IReadOnlyList<DevNodePlan> nodes)
     {
         try
@@ -57,7 +63,9 @@ internal sealed class DevProvisioner : IDisposable
             using NodeConnection node = NodeConnection.Open($"{nodes[0].RespAddress}", Wish.AccessWithPassword);
             if (node.Call("TORC.AUTOSCALE", "STATUS")["notes"]!.Items.Count == 0)
             {
-                node.Call("TORC.AUTOSCALE", "BOUNDS", $"{nodes.Count}", $"{Math.Max(GrowthFactor * nodes.Count, Wish.Settings.Get(SettingTable.ReplicationFactor).Total)}");
+                node.Call(
+                    "TORC.AUTOSCALE", "BOUNDS", $"{nodes.Count}",
+                    $"{Math.Max(GrowthFactor * nodes.Count, Wish.Settings.Get(SettingTable.ReplicationFactor).Total)}");
                 node.Call("TORC.AUTOSCALE", "COOL-DOWN", $"{CoolDownSeconds}");
             }
             node.Call("TORC.AUTOSCALE", "ON");
@@ -72,10 +80,10 @@ internal sealed class DevProvisioner : IDisposable
 
     internal Task<Socket> Accept() => _listener.AcceptAsync();
 
-    /// <summary>Does what a node asks for, and answers it.</summary>
-    /// <param name="asker">Accepted; closed here.</param>
-    /// <param name="start">Starts a node; returns why it did not, or null.</param>
-    /// <param name="end">Ends the node at a peer address.</param>
+    /// <summary>Handles one request to add or remove nodes, and sends the reply.</summary>
+    /// <param name="asker">The accepted connection, which this method closes.</param>
+    /// <param name="start">Starts a node, and returns an error message or null on success.</param>
+    /// <param name="end">Stops the node with the given peer address.</param>
     internal async Task Serve(Socket asker, Func<DevNodePlan, Task<string?>> start, Func<string, Task> end)
     {
         await using var stream = new NetworkStream(asker, ownsSocket: true);
@@ -88,7 +96,7 @@ internal sealed class DevProvisioner : IDisposable
         }
         catch (Exception error) when (error is IOException or OperationCanceledException)
         {
-            // It has died; the next controller asks again.
+            // The requesting node has failed. The node that takes over autoscaling repeats the request.
         }
     }
 
@@ -113,7 +121,9 @@ internal sealed class DevProvisioner : IDisposable
         return failure ?? string.Join(' ', _orders[order].Take(count).Select(static plan => $"{plan.PeerAddress}").Prepend(ProcessProvisioner.Done));
     }
 
-    /// <summary>Null when one node at least has started.</summary>
+    /// <summary>
+    /// Starts the nodes of a request. Returns an error message, or null if at least one node started.
+    /// </summary>
     private async Task<string?> Fill(string order, int count, string[] seeds, Func<DevNodePlan, Task<string?>> start)
     {
         IReadOnlyList<DevNodePlan> plans;

@@ -6,13 +6,13 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Cli.Dev;
 
 /// <summary>
-/// Decides which nodes <c>torc dev</c> starts, and where. Everything is looked at before anything starts: what earlier runs left, which ports are free, and
-/// whether another cluster has them.
+/// Decides which nodes <c>torc dev</c> starts, and on which ports. Before any node starts, it checks the data of
+/// earlier runs, which ports are free, and whether another cluster is using them.
 /// </summary>
 internal static class DevStart
 {
-    /// <param name="wish">What the user asked for.</param>
-    /// <param name="notes">What came out otherwise than asked, for people.</param>
+    /// <param name="wish">The user's options.</param>
+    /// <param name="notes">Messages for the user about ports that had to be changed.</param>
     internal static IReadOnlyList<DevNodePlan> Plan(DevOptions wish, out IReadOnlyList<string> notes)
     {
         bool hasData = wish.Settings.Get(SettingTable.Storage) == StorageChoice.Log;
@@ -24,14 +24,18 @@ internal static class DevStart
         return DevPlanner.Plan(wish, data, nodes, wanted.Free(isFree, out notes));
     }
 
-    /// <summary>Those that the data belongs to; without data as many as were asked for.</summary>
+    /// <summary>
+    /// Returns the node numbers to start: the members of the existing cluster, or else the requested number of new
+    /// nodes.
+    /// </summary>
     internal static IReadOnlyList<int> NodesOf(int? asked, DevData data)
     {
         if (asked is < 1 or > DevOptions.NodesMax)
             throw new SettingException($"--nodes must be from 1 to {DevOptions.NodesMax}, not {asked}.");
         if (data.Members.Count == 0)
             return [.. Enumerable.Range(0, asked ?? DevOptions.NodesDefault)];
-        // One whose directory is gone is started too: it comes back empty, and the others fill it.
+        // A founding node is started even if its directory was deleted. It comes up empty and catches up from the
+        // others.
         int made = data.FirstNodes.Length == 0 ? 0 : data.FirstNodes.Split(',').Length;
         int[] first = [.. Enumerable.Range(0, made).Except(data.Left)];
         int[] all = [.. first.Union(data.Members).Order()];

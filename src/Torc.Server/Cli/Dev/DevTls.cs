@@ -4,17 +4,22 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>TLS of a development cluster. Without files of the user's, its directory gets an authority, and one certificate for all its nodes.</summary>
+/// <summary>
+/// Sets up TLS for a development cluster. Unless the user supplies certificates, it creates a CA and one certificate
+/// for all nodes in the cluster's directory.
+/// </summary>
 internal static class DevTls
 {
     private const string Folder = "certificates";
     private const string NodeName = "localhost";
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(365);
 
-    /// <summary>The wish with the settings for those files, and with how the nodes are reached.</summary>
-    /// <param name="wish">What the user asked for.</param>
-    /// <param name="isRequired">The user said <c>--tls</c>.</param>
-    /// <param name="isJoin">The cluster runs: its files are there, and stay as they are.</param>
+    /// <summary>Returns the options with the nodes' TLS settings and the matching client configuration added.</summary>
+    /// <param name="wish">The user's options.</param>
+    /// <param name="isRequired">Whether the user passed <c>--tls</c>.</param>
+    /// <param name="isJoin">
+    /// Whether the cluster is already running, so that its existing certificates must be reused.
+    /// </param>
     internal static DevOptions AddTo(DevOptions wish, bool isRequired, bool isJoin)
     {
         if (isRequired && wish.Settings.IsDefault(TlsSettings.Mode))
@@ -25,7 +30,8 @@ internal static class DevTls
             wish = WithOwnFiles(wish, isJoin);
         TlsPolicy policy = TlsPolicy.Load(wish.Settings);
         bool clients = policy.ModeOf(TlsSettings.Clients) == TlsMode.Required, http = policy.ModeOf(TlsSettings.Http) == TlsMode.Required;
-        bool showsOwn = wish.Settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes || wish.Settings.Get(TlsSettings.HttpCertificates) == CertificateRequirement.Yes;
+        bool showsOwn = wish.Settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes
+            || wish.Settings.Get(TlsSettings.HttpCertificates) == CertificateRequirement.Yes;
         var typed = new ClientTlsOptions
         {
             Authorities = wish.Settings.Get(TlsSettings.AuthorityFile),
@@ -45,6 +51,8 @@ internal static class DevTls
                     + "Use the same --data as that cluster.");
         if (!isJoin)
             directory.Write(node, directory.OpenAuthority(DateTimeOffset.UtcNow).ForNode([NodeName, wish.Host], DateTimeOffset.UtcNow, Lifetime));
-        return wish.With((TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key), (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate));
+        return wish.With(
+            (TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key),
+            (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate));
     }
 }

@@ -1,6 +1,8 @@
 namespace Torc.Server.Cli.Dev;
 
-/// <summary>The last lines a node wrote, for the moment it dies. Bounded; any thread.</summary>
+/// <summary>
+/// A bounded, thread-safe buffer of a node's most recent log lines, which are shown if the node dies.
+/// </summary>
 internal sealed class LastLines
 {
     internal const int LinesMax = 12;

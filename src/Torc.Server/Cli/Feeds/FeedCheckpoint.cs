@@ -5,8 +5,9 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Feeds;
 
 /// <summary>
-/// A follower's position, as a file with one line for each stream: its key, and the last ID that was printed. A
-/// consumer group would disappear with its feed, whereas an ID from an earlier feed makes the cluster report the gap.
+/// The position of a change feed reader, stored in a file with one line per stream: the stream's key and the last
+/// printed ID. A consumer group is not used because it would vanish with a deleted feed, whereas a saved ID from an
+/// earlier feed makes the cluster report the gap.
 /// </summary>
 internal sealed class FeedCheckpoint(string path)
 {

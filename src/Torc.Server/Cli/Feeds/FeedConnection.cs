@@ -5,7 +5,7 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Feeds;
 
-/// <summary>Runs the commands of a follower, which are all safe to repeat.</summary>
+/// <summary>Runs the commands of a change feed reader, which are all safe to retry.</summary>
 internal interface IFeedConnection
 {
     /// <exception cref="RefusedException">The reply is an error that a retry would not cure.</exception>
@@ -93,7 +93,7 @@ internal sealed class FeedConnection : IFeedConnection, IDisposable
         if (_node is null)
         {
             _node = NodeConnection.OpenExactly(_addresses[_attempts++ % _addresses.Length], _access, Limits);
-            // From this machine, an advertised address may lead somewhere else.
+            // From this machine, an advertised address may lead to a different cluster.
             if (_node.Address != _addresses[0] && ClusterIdOf(_node) != _clusterId)
                 throw new IOException($"the node at {_node.Address} belongs to another cluster");
         }

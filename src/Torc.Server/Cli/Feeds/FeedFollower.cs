@@ -4,7 +4,7 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Server.Cli.Feeds;
 
-/// <summary>Where a follower without a checkpoint begins.</summary>
+/// <summary>Where a change feed reader starts if it has no checkpoint.</summary>
 internal enum FollowFrom
 {
     /// <summary>The feed's first entry, which must still be retained.</summary>
@@ -19,13 +19,15 @@ internal enum FollowFrom
 /// </summary>
 internal sealed class FeedFollower(IFeedConnection cluster, Stream output, Action syncOutput)
 {
-    /// <summary>Also the longest delay before an idle follower notices Ctrl-C.</summary>
+    /// <summary>The BLOCK timeout of XREAD, and so the longest delay before an idle follower notices Ctrl-C.</summary>
     internal const int BlockMs = 500;
 
-    /// <summary>For each stream.</summary>
+    /// <summary>The maximum number of entries to read from each stream at a time.</summary>
     private const int CountMax = 256;
 
-    /// <summary>The count rises while batches are full and smaller than this.</summary>
+    /// <summary>
+    /// The target size of a batch. The COUNT of XREAD doubles while batches are full and smaller than this.
+    /// </summary>
     private const int BatchBytes = 4 << 20;
 
     private const int SaveIntervalMs = 1_000, StartAttemptsMax = 20;
@@ -72,7 +74,7 @@ internal sealed class FeedFollower(IFeedConnection cluster, Stream output, Actio
             catch (RefusedException error)
                 when (IsGap(error) && from == FollowFrom.Oldest && attempt < StartAttemptsMax)
             {
-                // A full feed removes its oldest entries all the time.
+                // A full feed is trimmed continuously, so its oldest entry may already be gone. Look it up again.
             }
         }
     }

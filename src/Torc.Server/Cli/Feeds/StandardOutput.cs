@@ -9,8 +9,9 @@ internal static class StandardOutput
     private const int Descriptor = 1;
 
     /// <summary>
-    /// The console's stream ignores a closed pipe, and a <see cref="FileStream"/> ignores the offset that other writers
-    /// of a file share, so each is used where the other would lose lines.
+    /// Returns a <see cref="FileStream"/> for a pipe or terminal, because the console's stream ignores a closed pipe.
+    /// Returns the console's stream for a file, because a FileStream ignores the offset that it shares with other
+    /// writers. The opposite choices could lose lines.
     /// </summary>
     internal static Stream Open()
     {
@@ -21,7 +22,7 @@ internal static class StandardOutput
         return Console.OpenStandardOutput();
     }
 
-    /// <summary>Does nothing for a pipe or a terminal.</summary>
+    /// <summary>Syncs the output to disk if it is a file. Does nothing for a pipe or a terminal.</summary>
     internal static void Sync()
     {
         int error = Libc.Sync(Descriptor) == 0 ? 0 : Libc.LastError;

@@ -10,8 +10,8 @@ namespace Torc.Server.Cli.Migration;
 /// group, or the whole hash with field TTLs, for each command.
 /// </summary>
 /// <remarks>
-/// A command joins an earlier one, and so overtakes the commands between them. That is done only if they use other
-/// keys, or belong to the same <see cref="Family"/> and use other IDs or fields.
+/// Merging a command into an earlier one moves it ahead of the commands in between. That is allowed only if those
+/// commands use other keys, or belong to the same <see cref="Family"/> and use other IDs or fields.
 /// </remarks>
 internal sealed class CommandMerger
 {
@@ -28,7 +28,7 @@ internal sealed class CommandMerger
         DeletedFields,
     }
 
-    /// <summary>Returns each command to send, with the first write that it stands for.</summary>
+    /// <summary>Returns the commands to send, each with the first write that was merged into it.</summary>
     internal static List<(ReplayedCommand Command, PreparedWrite Write)> Merge(IEnumerable<PreparedWrite> writes)
     {
         var merger = new CommandMerger();
@@ -96,12 +96,17 @@ internal sealed class CommandMerger
         Array.ForEach(names, name => run.LastUse[name] = index);
     }
 
-    /// <param name="Family">The commands that it commutes with.</param>
-    /// <param name="Start">The first argument of the items, which are IDs, fields, or fields with values.</param>
-    /// <param name="End">The argument after them.</param>
+    /// <param name="Family">The family of commands that this command commutes with.</param>
+    /// <param name="Start">
+    /// The index of the first item argument. Items are stream IDs, fields, or field-value pairs.
+    /// </param>
+    /// <param name="End">The index after the last item argument.</param>
     /// <param name="Step">The number of arguments in an item.</param>
-    /// <param name="CountAt">The argument with the number of items, or 0.</param>
-    /// <param name="LastIdAt">The group's position, or 0. It only grows, so the last command's value counts.</param>
+    /// <param name="CountAt">The index of the argument that counts the items, or 0 if there is none.</param>
+    /// <param name="LastIdAt">
+    /// The index of XCLAIM's LASTID value, or 0 if there is none. That ID only grows, so a merged command uses the last
+    /// one.
+    /// </param>
     private sealed record Shape(Family Family, int Start, int End, int Step = 1, int CountAt = 0, int LastIdAt = 0)
     {
         /// <summary>The arguments that must be equal in commands that are merged.</summary>
@@ -117,7 +122,10 @@ internal sealed class CommandMerger
         }
     }
 
-    /// <summary>The latest commands on a key, which all belong to one family. The values are their indexes.</summary>
+    /// <summary>
+    /// The latest sequence of commands of one family on a key. The dictionary values are indexes into the list of
+    /// merged commands.
+    /// </summary>
     private sealed record Run(Family Family)
     {
         internal Dictionary<byte[], int> BySignature { get; } = new(BytesComparer.Instance);

@@ -12,7 +12,9 @@ internal sealed class CommandReplay : IDisposable
 {
     private const int BatchArguments = 4_000, BatchBytes = 256 << 10;
 
-    /// <summary>A transaction of the source stays in one piece up to this multiple of the usual batch.</summary>
+    /// <summary>
+    /// A transaction from the source is split only if it exceeds this multiple of the normal batch size.
+    /// </summary>
     private const int TransactionBatchesMax = TransactionLimits.ArgumentsMax / BatchArguments;
 
     private readonly IRetryingChannel _cluster;
@@ -32,7 +34,10 @@ internal sealed class CommandReplay : IDisposable
     private volatile Checkpoint _applied;
     private bool _isInTransaction;
 
-    /// <summary>Takes ownership of the channel. An append-only file has no source to read keys from.</summary>
+    /// <summary>
+    /// Takes ownership of the channel. <paramref name="source"/> is null for an append-only file, from which individual
+    /// keys cannot be read.
+    /// </summary>
     internal CommandReplay(
         IRetryingChannel cluster, int argumentBytes, SlotShare share, Checkpoint start, ImportOptions options,
         ImportReport report, SourceKeys? source = null)

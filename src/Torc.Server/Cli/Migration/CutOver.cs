@@ -6,16 +6,19 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Cli.Migration;
 
-/// <summary>Waits until the running followers have applied everything that the source has accepted.</summary>
+/// <summary>
+/// The cut-over of a live import from Redis. It waits until the followers, which replicate the source's primaries, have
+/// applied every write that the source has accepted.
+/// </summary>
 /// <param name="source">The server or cluster that is being followed.</param>
-/// <param name="followers">One for each primary.</param>
+/// <param name="followers">One follower for each primary.</param>
 /// <param name="throwIfFailed">Throws the error of a follower that has stopped.</param>
 /// <param name="status">Shows the progress.</param>
 internal sealed class CutOver(RedisSource source, PrimaryFollower[] followers, Action throwIfFailed, StatusLine status)
 {
     private const int PollMs = 20, DisconnectedPollsMax = 500;
 
-    /// <summary>The time that a client which is still writing gets to reveal itself.</summary>
+    /// <summary>The minimum duration of a cut-over, so that clients that are still writing can be detected.</summary>
     private const long QuietMicros = 1_000_000;
 
     internal void Run()

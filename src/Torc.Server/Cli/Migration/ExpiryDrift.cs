@@ -14,7 +14,7 @@ internal sealed class ExpiryDrift(long lagMsMax)
     /// <summary>The lag that is assumed for an import that another process ran.</summary>
     internal const long UnknownLagMs = 3_600_000;
 
-    /// <summary>By this much the clocks of Redis and Torc may differ.</summary>
+    /// <summary>The tolerated difference between the clocks of Redis and Torc.</summary>
     internal const int ClockSkewMs = 1_000;
 
     private long _keys;
@@ -31,7 +31,10 @@ internal sealed class ExpiryDrift(long lagMsMax)
     internal static ExpiryDrift? For(IImportSource source, long lagMsMax) =>
         source is RedisSource { ReplicatesRelativeTtls: true } ? new ExpiryDrift(lagMsMax) : null;
 
-    /// <summary>Counts two different expiry times if the lag explains them. 0 stands for no expiry.</summary>
+    /// <summary>
+    /// Returns true, and counts the key, if replication lag explains the difference between two expiry times. A time of
+    /// 0 means no expiry.
+    /// </summary>
     internal bool TryExplain(long sourceMs, long torcMs)
     {
         long lateMs = torcMs - sourceMs;

@@ -16,7 +16,7 @@ internal enum ExistingKeys
     Flush,
 }
 
-/// <param name="Existing">What happens to existing keys.</param>
+/// <param name="Existing">The policy for keys that already exist in the cluster.</param>
 /// <param name="SkipsUnsupported">Whether a key that Torc cannot store is reported instead of being an error.</param>
 /// <param name="OnlyDatabase">The one database of the source to import, and its number in the cluster.</param>
 internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupported, (long From, int Into)? OnlyDatabase)
@@ -27,10 +27,13 @@ internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupporte
     /// <summary>Whether writes to the source that the import misses are a warning instead of an error.</summary>
     internal bool AllowsWrites { get; init; }
 
-    /// <summary>Where long collections are kept while they are imported.</summary>
+    /// <summary>The directory for temporary files, which hold large collections during the import.</summary>
     internal string WorkDirectory { get; init; } = Restore.WorkDirectory.DefaultParent;
 
-    /// <summary>Commands may read or delete any key, so they give the same result only in an empty cluster.</summary>
+    /// <summary>
+    /// Throws unless commands can be replayed with these options. The cluster must start empty, because replayed
+    /// commands may read or delete any key.
+    /// </summary>
     internal void CheckReplay(ICommandChannel cluster)
     {
         if (OnlyDatabase is not null)

@@ -25,7 +25,9 @@ internal sealed class ImportReport
 
     internal long this[Counter counter] => Interlocked.Read(ref _counts[(int)counter]);
 
-    /// <summary>A report for one primary, whose counts and warnings are included in this one.</summary>
+    /// <summary>
+    /// Creates a child report for one source primary, whose counts and warnings are also added to this report.
+    /// </summary>
     internal ImportReport CreatePart() => new() { _whole = this };
 
     internal void Add(Counter counter, long count = 1)
@@ -34,7 +36,7 @@ internal sealed class ImportReport
         _whole?.Add(counter, count);
     }
 
-    /// <summary>Takes back the counts of a copy whose keys have been deleted.</summary>
+    /// <summary>Resets the counts after the imported keys were deleted for a full resynchronization.</summary>
     internal void StartOver(long deletedKeys)
     {
         foreach (Counter counter in Enum.GetValues<Counter>().Where(static counter => counter != Counter.Deleted))

@@ -30,7 +30,10 @@ internal static class IndexCommands
         return [Encoding.Latin1.GetBytes(publicName.ToUpperInvariant()), .. arguments[1..]];
     }
 
-    /// <summary>Whether a command with a public name leaves all keys as they are. Torc lacks some of these.</summary>
+    /// <summary>
+    /// Whether a command, given by its public name, leaves all keys unchanged. The list includes commands that Torc
+    /// does not support.
+    /// </summary>
     internal static bool ChangesOnlyIndexes(string name, byte[][] arguments) => name switch
     {
         "ft.create" or "ft.alter" or "ft.aliasadd" or "ft.aliasupdate" or "ft.aliasdel" or "ft.synupdate"

@@ -25,7 +25,9 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     private HashSet<KeyName> Names => field ??= [.. cluster.Require(0, "SMEMBERS", _setKey).Items
         .Select(static member => new KeyName(member.Bytes.Span[0], member.Bytes[1..].ToArray()))];
 
-    /// <summary>Call this before the writes are applied.</summary>
+    /// <summary>
+    /// Records the keys that these writes may leave different from the source. Call this before applying them.
+    /// </summary>
     internal void Track(List<PreparedWrite> writes)
     {
         List<KeyName> added = [];
@@ -44,7 +46,9 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
         Change("SADD", added);
     }
 
-    /// <summary>Call this after the tracked writes were applied.</summary>
+    /// <summary>
+    /// Removes deleted keys from the stored set. Call this after the tracked writes have been applied.
+    /// </summary>
     internal void Prune()
     {
         Change("SREM", _deleted.Where(name => !Names.Contains(name)));
@@ -71,8 +75,10 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     }
 
     /// <summary>Replaces the keys with their current values on the source.</summary>
-    /// <param name="others">More keys to copy.</param>
-    /// <param name="beforeStoring">Receives the offset of each copy.</param>
+    /// <param name="others">Additional keys to copy.</param>
+    /// <param name="beforeStoring">
+    /// Called before each batch is stored, with the replication offset at which it was read.
+    /// </param>
     internal void Copy(IEnumerable<KeyName> others, Action<long> beforeStoring)
     {
         Names.UnionWith(others);

@@ -9,10 +9,10 @@ using Torc.Server.Services.Migration;
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>Selects the keys of a source that belong in the cluster, and groups them by database.</summary>
-/// <param name="options">Decide which keys are selected.</param>
+/// <param name="options">The import options, which determine the selected keys.</param>
 /// <param name="limits">The cluster's size limits.</param>
 /// <param name="onBatch">Receives the keys of one database of the cluster, and may keep the list.</param>
-/// <param name="onSkipped">Receives a description of each unsupported key that the options allow to skip.</param>
+/// <param name="onSkipped">Receives a description of each unsupported key that is skipped.</param>
 internal sealed class KeyBatcher(
     ImportOptions options, ValueLimits limits, Action<int, List<SavedValue>> onBatch, Action<string> onSkipped)
 {

@@ -10,7 +10,10 @@ internal sealed class KeyCopier(
     SourceKeys source, bool isCluster, ICommandChannel cluster, int argumentBytes, ImportOptions options,
     ImportReport report)
 {
-    /// <summary>Keys with the same group can be read together, and only such keys can affect each other.</summary>
+    /// <summary>
+    /// Returns a key's hash slot if the source is a Redis Cluster, and 0 otherwise. Only keys in the same group can be
+    /// read atomically or affect each other.
+    /// </summary>
     internal int GroupOf(KeyName name) => isCluster ? Slots.Of(name.Key) : 0;
 
     internal KeyCopy Read(IEnumerable<KeyName> keys) => source.Read([.. keys]);

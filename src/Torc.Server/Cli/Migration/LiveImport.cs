@@ -29,10 +29,13 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     private PrimaryFollower[] _followers = [];
     private Task[] _running = [];
 
-    /// <summary>What the operator has to know if <see cref="Run"/> fails now.</summary>
+    /// <summary>
+    /// The advice to print if <see cref="Run"/> fails at this point. Imported keys do not expire until the import
+    /// finishes.
+    /// </summary>
     internal string Aftermath { get; private set; } = "Nothing was changed.";
 
-    /// <summary>Returns false if the comparison finds a difference.</summary>
+    /// <summary>Runs the import. Returns false if the final comparison with the source finds a difference.</summary>
     internal bool Run(bool verifies, CancellationToken cutOver)
     {
         using var cluster = new FailoverChannel(target);
@@ -103,7 +106,10 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         return start;
     }
 
-    /// <summary>Returns the check for writes since the cut-over began, or null if an eviction came first.</summary>
+    /// <summary>
+    /// Replicates until the cut-over. Returns a check that detects writes to the source since the cut-over began, or
+    /// null if the cluster evicted a key first.
+    /// </summary>
     private SourceWriteCheck? FollowUntil(CancellationToken cutOver)
     {
         using var stop = new CancellationTokenSource();

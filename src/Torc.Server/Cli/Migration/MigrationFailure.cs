@@ -7,7 +7,9 @@ namespace Torc.Server.Cli.Migration;
 /// <summary>Turns the expected failures of an import or export into a message and an exit code.</summary>
 internal static class MigrationFailure
 {
-    /// <param name="run">Returns whether it succeeded. Its token is canceled by the first Ctrl-C.</param>
+    /// <param name="run">
+    /// Runs the migration and returns whether it succeeded. Its token is canceled by the first Ctrl-C.
+    /// </param>
     /// <param name="aftermath">Describes the state that a failure leaves behind.</param>
     internal static Task<int> Guard(Func<CancellationToken, bool> run, Func<string> aftermath) =>
         Interruption.Watch(cancelled =>

@@ -18,7 +18,7 @@ internal sealed class OneTimeImport(
 
     private bool _hasCommands;
 
-    /// <summary>What the operator has to know if <see cref="Run"/> fails now.</summary>
+    /// <summary>The advice to print if <see cref="Run"/> fails at this point.</summary>
     internal string Aftermath { get; private set; } = "Nothing was changed.";
 
     internal void Run()
@@ -44,7 +44,10 @@ internal sealed class OneTimeImport(
 
     public void Dispose() => _evictions.Dispose();
 
-    /// <summary>Returns why a key cannot be loaded if commands follow it, or null.</summary>
+    /// <summary>
+    /// Checks that a key's expiry can be suspended, which is required if commands are replayed after the snapshot.
+    /// Returns an error message, or null.
+    /// </summary>
     private static string? FindReplayProblem(KeyRecord key)
     {
         try

@@ -20,9 +20,9 @@ internal enum WriteKind
     FromOtherDatabase,
 }
 
-/// <summary>A write of the source, in the form in which the cluster receives it.</summary>
+/// <summary>A write command from the source of an import, converted to the form that is sent to the cluster.</summary>
 /// <param name="Name">The command's name in lowercase.</param>
-/// <param name="Command">The form to send, with its expiry time held.</param>
+/// <param name="Command">The command to send. Any expiry time in it is suspended until the import finishes.</param>
 /// <param name="Spec">Torc's description of the command.</param>
 internal sealed record PreparedWrite(string Name, ReplayedCommand Command, CommandSpec Spec)
 {
@@ -50,7 +50,10 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     /// <summary>Whether the command can read keys that its arguments do not name.</summary>
     internal bool ReadsOtherKeys => Spec.IsScript || Name == "sort";
 
-    /// <summary>Whether it can write such keys. A time series writes to the destinations of its rules.</summary>
+    /// <summary>
+    /// Whether the command can write keys that its arguments do not name, as a time series does through its compaction
+    /// rules.
+    /// </summary>
     internal bool WritesOtherKeys => Spec.IsScript || Name.StartsWith("ts.", StringComparison.Ordinal);
 
     /// <summary>The keys that the command names, in the order of its arguments.</summary>
@@ -64,12 +67,14 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
         _ => Keys,
     };
 
-    /// <summary>The commands that have the write's effect.</summary>
+    /// <summary>The commands to send for this write.</summary>
     internal ReplayedCommand[] Steps => MayLackKey && Keys is [var source, var target] && source != target
         ? [new(target.Database, [[.. "DEL"u8], target.Key]), Command]
         : [Command];
 
-    /// <summary>The database that MOVE or COPY writes to. Any other command stays in its own.</summary>
+    /// <summary>
+    /// Returns the destination database of MOVE or COPY, or the selected database for any other command.
+    /// </summary>
     internal static int TargetDatabase(string name, ReplayedCommand command)
     {
         byte[][] arguments = command.Arguments;

@@ -27,14 +27,18 @@ internal sealed class PrimaryFollower(
 
     internal SlotShare Share => share;
 
-    /// <summary>The bytes that remain up to a position. Null while the follower copies keys or reconnects.</summary>
+    /// <summary>
+    /// Returns the replication lag in bytes behind a position, or null while the follower loads a snapshot or
+    /// reconnects.
+    /// </summary>
     internal long? LagTo(SourcePosition end)
     {
         if (!_isStreaming || _replay.Applied is not { CanResume: true } applied
             || applied.ReplicationId != end.ReplicationId)
             return null;
         if (end.Offset - applied.Offset < CaughtUpBytes)
-            Volatile.Write(ref _copies, 0); // A later copy is no sign that the follower is too slow.
+            // The follower has caught up, so a later full sync does not mean that it is too slow.
+            Volatile.Write(ref _copies, 0);
         return Math.Max(0, end.Offset - applied.Offset);
     }
 
@@ -90,7 +94,7 @@ internal sealed class PrimaryFollower(
         }
     }
 
-    /// <summary>Returns the database that is selected after the snapshot.</summary>
+    /// <summary>Loads a full snapshot, and returns the database that is selected after it.</summary>
     private int Copy(ReplicationLink link, CancellationToken stopped)
     {
         if (Interlocked.Increment(ref _copies) > CopiesMax)

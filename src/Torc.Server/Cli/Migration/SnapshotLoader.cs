@@ -13,11 +13,14 @@ namespace Torc.Server.Cli.Migration;
 
 internal enum LoadMode
 {
-    /// <summary>Only finds the errors that loading would meet.</summary>
+    /// <summary>A dry run that only reports the errors that loading would cause.</summary>
     Check,
     Load,
 
-    /// <summary>Commands follow the snapshot, so the cluster was emptied and expiry times are held.</summary>
+    /// <summary>
+    /// Commands will be replayed after the snapshot, so the cluster starts empty and key expiry is suspended until the
+    /// import finishes.
+    /// </summary>
     BeforeReplay,
 }
 
@@ -47,7 +50,10 @@ internal sealed class SnapshotLoader : IDisposable
         Spool = cluster.Limits.Pages ? new SpoolOptions(() => TryCreateScratchFile(options.WorkDirectory)) : null;
     }
 
-    /// <summary>For the source. It is null if the cluster cannot page, and so takes values only in one piece.</summary>
+    /// <summary>
+    /// Lets the source spool large collections to temporary files. Null if the cluster does not support paged
+    /// collections, and so accepts each value only in one piece.
+    /// </summary>
     internal SpoolOptions? Spool { get; }
 
     internal void Add(SourceRecord record)

@@ -13,7 +13,9 @@ namespace Torc.Server.Cli.Migration;
 /// <summary>Compares a snapshot with the cluster, and changes neither.</summary>
 internal sealed class SourceComparison : IDisposable
 {
-    /// <summary>Of each kind of difference, so that many of one kind cannot hide another.</summary>
+    /// <summary>
+    /// The maximum number of printed differences of each kind, so that one frequent kind cannot hide the others.
+    /// </summary>
     private const int ShownMax = 20;
 
     private readonly FailoverChannel _cluster;

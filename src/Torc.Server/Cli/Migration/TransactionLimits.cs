@@ -9,11 +9,11 @@ namespace Torc.Server.Cli.Migration;
 /// Finds the writes that the cluster accepts only outside a transaction. They have to be found in advance, because a
 /// command that fails in a transaction does not stop the commands after it.
 /// </summary>
-/// <param name="cluster">Is asked for the sizes of values.</param>
+/// <param name="cluster">The connection that is used to look up the sizes of values.</param>
 /// <param name="argumentBytes">The cluster's limit for one argument, which the other limits are multiples of.</param>
 internal sealed class TransactionLimits(ICommandChannel cluster, int argumentBytes)
 {
-    /// <summary>Two commands with this many keys still fit into the locks of one shard.</summary>
+    /// <summary>Low enough that two commands with this many keys stay within a shard's limit on locked keys.</summary>
     internal const int ArgumentsMax = 32_000;
 
     private const int PieceArguments = 4_000;
@@ -21,12 +21,14 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
     /// <summary>How much one command may add to a value, which leaves room for the rest of its batch.</summary>
     private readonly int _bytesMax = argumentBytes / 4;
 
-    /// <summary>Whether the command alone shows that a transaction cannot hold it.</summary>
+    /// <summary>Whether the command must run outside a transaction, regardless of the stored values.</summary>
     internal bool RunsAlone(PreparedWrite write) =>
         write.Spec.Keys.IsNone || write.Restored is not null || write.Kind == WriteKind.FromOtherDatabase
         || write.Bytes >= _bytesMax || (write.Arguments.Length > ArgumentsMax && write.Keys.Length > 1);
 
-    /// <summary>Counts the leading writes that can form a transaction. With 0, the first must run alone.</summary>
+    /// <summary>
+    /// Returns the number of leading writes that can form a transaction. If it is 0, the first write must run alone.
+    /// </summary>
     internal int CountForTransaction(List<PreparedWrite> writes)
     {
         int end = writes.FindIndex(RunsAlone) is >= 0 and int alone ? alone : writes.Count;
@@ -92,7 +94,10 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
         _ => null,
     };
 
-    /// <summary>The position of a field such as <c>u8 100</c> or <c>u8 #3</c>, or 0 for other words.</summary>
+    /// <summary>
+    /// Returns the bit offset of a BITFIELD argument pair such as <c>u8 100</c> or <c>u8 #3</c>, or 0 for other
+    /// arguments.
+    /// </summary>
     private static long BitOf(byte[] type, byte[] offset) =>
         type is [(byte)'i' or (byte)'u' or (byte)'I' or (byte)'U', .. var width] && NumberOf(width) is > 0 and var bits
             ? offset is [(byte)'#', .. var index] ? NumberOf(index) * bits : NumberOf(offset)

@@ -7,19 +7,25 @@ using Torc.Server.Services.Migration;
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>
-/// Sends writes to the cluster, in transactions where it can and alone where it must, and deals with refusals.
+/// Applies an import's replayed writes to the cluster, in transactions where possible and individually otherwise, and
+/// handles rejected commands.
 /// </summary>
 /// <remarks>
 /// The stored checkpoint allows resuming only while the cluster has exactly the source's data at that position. It is
-/// invalid while a command runs alone and while keys are stale, so a failure then leads to a new copy.
+/// invalid while a command runs outside a transaction and while keys are stale, so a failure at such a time forces a
+/// full resynchronization.
 /// </remarks>
 /// <param name="cluster">The connection to the cluster.</param>
 /// <param name="argumentBytes">The cluster's limit for one argument.</param>
 /// <param name="share">The hash slots of the primary.</param>
-/// <param name="checkpoints">Stores the position.</param>
-/// <param name="stale">Null for an append-only file, from which keys cannot be copied.</param>
-/// <param name="inexact">Null for an append-only file.</param>
-/// <param name="options">Decide whether a refused function library is skipped.</param>
+/// <param name="checkpoints">Stores the replication position in the cluster.</param>
+/// <param name="stale">
+/// The keys to copy again because a write failed. Null for an append-only file, from which keys cannot be copied.
+/// </param>
+/// <param name="inexact">
+/// The keys to copy again at the cut-over because replay may not reproduce them exactly. Null for an append-only file.
+/// </param>
+/// <param name="options">The import options, which determine whether a rejected function library is skipped.</param>
 /// <param name="report">Receives the warnings.</param>
 internal sealed class WriteRunner(
     IRetryingChannel cluster, int argumentBytes, SlotShare share, CheckpointWriter checkpoints, StaleKeys? stale,
@@ -29,10 +35,13 @@ internal sealed class WriteRunner(
 
     private readonly TransactionLimits _limits = new(cluster, argumentBytes);
 
-    /// <summary>Whether a node has refused XCLAIM with KEEPREF, which the cluster level does not guarantee.</summary>
+    /// <summary>
+    /// Whether a node has rejected XCLAIM's KEEPREF option. The cluster's feature level does not guarantee support for
+    /// it.
+    /// </summary>
     internal bool LacksClaimKeepRef { get; private set; }
 
-    /// <summary>Applies the first of the writes, or more, and returns how many.</summary>
+    /// <summary>Applies one or more writes from the start of the list, and returns their number.</summary>
     /// <param name="writes">The writes that are left.</param>
     /// <param name="stream">Identifies the source and its stream.</param>
     internal int ApplySome(List<PreparedWrite> writes, Checkpoint stream)
@@ -124,7 +133,10 @@ internal sealed class WriteRunner(
         checkpoints.Store(After(write, stream));
     }
 
-    /// <summary>Loads the value like a key of a snapshot, which holds its field TTLs and is safe to repeat.</summary>
+    /// <summary>
+    /// Applies RESTORE like loading a key from a snapshot, which suspends field expiry during the import and is safe to
+    /// retry.
+    /// </summary>
     private void Restore(PreparedWrite write)
     {
         using var batch = CommandBatch.In(write.Command.Database);
@@ -159,7 +171,7 @@ internal sealed class WriteRunner(
     {
         if (write.Kind == WriteKind.Index)
         {
-            // A repeated index command only fails, which does not stop the import.
+            // Retrying is safe, because a repeated index command only fails, which does not stop the import.
             using CommandBatch batch = CommandBatch.In(write.Command.Database).Add(write.Arguments.AsSpan());
             if (cluster.Call(batch)[1] is { IsError: true } reply)
             {

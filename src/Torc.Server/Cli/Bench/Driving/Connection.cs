@@ -7,8 +7,8 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// One connection: requests to be written, requests whose replies are to come, and what arrived of those. It is filled with a
-/// whole pipeline, and again once every reply of that one is here, as redis-benchmark does it.
+/// A benchmark connection, with its buffers and outstanding requests. Like redis-benchmark, it sends a full pipeline
+/// and waits for all of its replies before sending the next.
 /// </summary>
 internal sealed class Connection(int index, Socket socket, IWireProtocol protocol, TlsChannel? tls) : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
 
     private readonly ByteWriter _input = new(InputBytes);
 
-    /// <summary>With TLS: what the socket brought, and what it is to take.</summary>
+    /// <summary>Buffers for incoming and outgoing TLS records.</summary>
     private readonly byte[] _records = tls is null ? [] : new byte[InputBytes];
     private readonly ArrayBufferWriter<byte> _encrypted = new();
     private int _sent;
@@ -32,25 +32,27 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
 
     internal Queue<Pending> Pending { get; } = new();
 
-    /// <summary>Writes that were answered and wait for the WAIT behind them.</summary>
+    /// <summary>Operations that have their replies, but are not complete until the following WAIT returns.</summary>
     internal List<Pending> Held { get; } = [];
 
-    /// <summary>Read-modify-writes whose write goes with the next pipeline.</summary>
+    /// <summary>Read-modify-writes whose read has completed. Their writes are sent with the next pipeline.</summary>
     internal List<Pending> Halves { get; } = [];
 
     internal bool IsLost { get; set; }
 
     internal bool IsIdle => Pending.Count == 0 && !IsLost;
 
-    /// <summary>Whether the thread was asked to say when the socket takes more.</summary>
+    /// <summary>Whether the socket is registered for writability events.</summary>
     internal bool WantsWritable { get; set; }
 
     internal bool HasUnsent => Output.WrittenCount + _encrypted.WrittenCount > 0;
 
-    /// <summary>What arrived, and was not consumed.</summary>
+    /// <summary>The received bytes that have not been consumed yet.</summary>
     internal ReadOnlySpan<byte> Input => _input.Written;
 
-    /// <summary>Writes what the socket takes; false when the connection is gone.</summary>
+    /// <summary>
+    /// Sends as much buffered output as the socket accepts. Returns false if the connection has failed.
+    /// </summary>
     internal bool Send()
     {
         if (tls is not null && Output.WrittenCount > 0)
@@ -74,7 +76,7 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
         return true;
     }
 
-    /// <summary>Takes what arrived, once; false when the connection is gone.</summary>
+    /// <summary>Reads from the socket once. Returns false if the connection is closed or has failed.</summary>
     internal bool Receive()
     {
         if (_input.Length >= InputBytesMax)
@@ -89,7 +91,7 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
         }
         try
         {
-            // What came before the end is read first; the socket tells the end again.
+            // Deliver the data that preceded a TLS close first. The next socket read reports the close again.
             int before = _input.Length;
             return tls.Decrypt(_records.AsMemory(0, received), _input) || _input.Length > before;
         }
@@ -99,7 +101,7 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
         }
     }
 
-    /// <summary>The next reply among what arrived.</summary>
+    /// <summary>Parses the next reply in the input buffer, and advances the offset.</summary>
     internal WireReply Read(ref int at, out long number, out string error)
     {
         ReadOnlySpan<byte> input = Input[at..];
@@ -108,7 +110,7 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
         return reply;
     }
 
-    /// <summary>Forgets what was read.</summary>
+    /// <summary>Discards the input bytes that have been parsed.</summary>
     internal void Consume(int read) => _input.DropFirst(read);
 
     public void Dispose()

@@ -10,10 +10,15 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Bench.Driving;
 
-/// <summary>Opens connections, with TLS where that is asked for, and with a password signs in, before any of them is driven.</summary>
+/// <summary>
+/// Opens connections before a benchmark starts, including the TLS handshake and authentication if configured.
+/// </summary>
 internal static class Dialer
 {
-    /// <summary>Connection i of a thread; a target that cannot be reached or refuses is a <see cref="BenchFailedException"/>.</summary>
+    /// <summary>
+    /// Opens the connection with the given index within its thread. Throws <see cref="BenchFailedException"/> if the
+    /// target is unreachable or rejects it.
+    /// </summary>
     internal static Connection Open(BenchOptions options, HostAndPort target, int index)
     {
         Socket socket = Connect(target, options.TimeoutMs);
@@ -65,7 +70,9 @@ internal static class Dialer
         return channel;
     }
 
-    /// <summary>Without a password a PING shows whether the server has taken the certificate.</summary>
+    /// <summary>
+    /// Sends AUTH. Without a password, sends PING to check that the server accepted the client certificate.
+    /// </summary>
     private static void SignIn(Connection connection, HostAndPort target, BenchOptions options)
     {
         string[]? login = (NodeAccess.Plain with { Password = options.Password, User = options.User }).Login;

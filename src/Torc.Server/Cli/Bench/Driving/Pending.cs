@@ -2,10 +2,10 @@ using Torc.Server.Cli.Bench.Workloads;
 
 namespace Torc.Server.Cli.Bench.Driving;
 
-/// <summary>What a request on its way belongs to.</summary>
+/// <summary>The role of an in-flight request within its benchmark operation.</summary>
 internal enum PendingKind : byte
 {
-    /// <summary>A request that is a whole operation.</summary>
+    /// <summary>The operation's only request.</summary>
     Whole,
 
     /// <summary>The read of a read-modify-write: its write follows.</summary>
@@ -14,9 +14,12 @@ internal enum PendingKind : byte
     /// <summary>The write of a read-modify-write.</summary>
     SecondHalf,
 
-    /// <summary>WAIT: the writes before it on the connection are done when it is.</summary>
+    /// <summary>A WAIT command, whose reply completes the preceding writes on the connection.</summary>
     Wait,
 }
 
-/// <summary>A request whose reply is to come; <paramref name="BeganAt"/> is when its operation was sent, or with a rate: due.</summary>
+/// <summary>
+/// A request that awaits its reply. <paramref name="BeganAt"/> is the time at which its operation was sent or, in a
+/// rate-limited run, was scheduled to be sent.
+/// </summary>
 internal readonly record struct Pending(PendingKind Kind, Operation Operation, bool IsMeasured, long BeganAt, long Key);

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// When measuring begins and what ends it: a number of operations over all threads, or a moment. One for all threads.
-/// Times are ticks of <see cref="Stopwatch"/>.
+/// The measurement phase of a benchmark, shared by all threads. It starts after the warm-up, and ends either after a
+/// total number of operations or at a fixed time. Times are <see cref="Stopwatch"/> ticks.
 /// </summary>
 internal sealed class Phase(long measureFrom, long measureUntil, long requests)
 {
@@ -19,7 +19,9 @@ internal sealed class Phase(long measureFrom, long measureUntil, long requests)
 
     internal bool IsMeasured(long now) => now >= MeasureFrom;
 
-    /// <summary>How many of <paramref name="wanted"/> operations may still be sent; 0: the run is over.</summary>
+    /// <summary>
+    /// Reserves up to <paramref name="wanted"/> operations and returns their number, which is 0 once the run is over.
+    /// </summary>
     internal int Grant(long now, int wanted)
     {
         if (_isCancelled || (!HasRequests && now >= measureUntil))

@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// When operations of one thread are sent. Without a rate: whenever a connection is free. With one, at even distances, whether
-/// or not earlier ones were answered; an operation that had to wait for a free connection counts from when it was due, so that
-/// a stall of the server shows in every latency it caused, not in one (coordinated omission).
+/// Decides when one benchmark thread sends its operations. Without a target rate, it sends whenever a connection is
+/// free. With a rate, operations are due at fixed intervals regardless of earlier replies, and latency is measured from
+/// the due time. A server stall then shows in every operation that it delayed, which avoids coordinated omission.
 /// </summary>
-/// <param name="ratePerSecond">Of this thread; 0: no rate.</param>
-/// <param name="beganAt">When the first is due, in ticks of <see cref="Stopwatch"/>.</param>
+/// <param name="ratePerSecond">This thread's target rate, or 0 for no limit.</param>
+/// <param name="beganAt">The time at which the first operation is due, in <see cref="Stopwatch"/> ticks.</param>
 internal sealed class Schedule(double ratePerSecond, long beganAt)
 {
     private readonly double _ticksEach = ratePerSecond > 0 ? Stopwatch.Frequency / ratePerSecond : 0;
@@ -18,7 +18,7 @@ internal sealed class Schedule(double ratePerSecond, long beganAt)
 
     internal long NextDueAt => beganAt + (long)(_taken * _ticksEach);
 
-    /// <summary>How many may be sent now, at most <paramref name="most"/>.</summary>
+    /// <summary>Returns the number of operations that are due now, up to <paramref name="most"/>.</summary>
     internal int Due(long now, int most)
     {
         if (!HasRate)
@@ -27,7 +27,9 @@ internal sealed class Schedule(double ratePerSecond, long beganAt)
         return (int)Math.Clamp(due, 0, most);
     }
 
-    /// <summary>The moment from which the next operation's latency counts.</summary>
+    /// <summary>
+    /// Consumes the next scheduled operation, and returns the time from which its latency is measured.
+    /// </summary>
     internal long Take(long now)
     {
         if (!HasRate)

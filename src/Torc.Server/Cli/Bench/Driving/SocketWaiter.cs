@@ -6,12 +6,12 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// Waits for any of a thread's sockets, and for a time with the precision of a nanosecond timer. A load program that awaited
-/// each socket would spend its processor on hops between threads, and measure those.
+/// Waits with epoll for a thread's sockets, using a timerfd for nanosecond timeouts. With async sockets, the load
+/// generator would spend its CPU time on thread switches, and include them in its measurements.
 /// </summary>
 internal sealed class SocketWaiter : IDisposable
 {
-    /// <summary>What is reported for the timer instead of a socket.</summary>
+    /// <summary>The index that is reported when the timer fires.</summary>
     internal const int TimerIndex = -1;
 
     private const int EventsMax = 256;
@@ -29,15 +29,15 @@ internal sealed class SocketWaiter : IDisposable
 
     internal void Watch(Socket socket, int index) => Control(Epoll.Add, (int)socket.Handle, index, Epoll.Readable);
 
-    /// <summary>Also reports when the socket takes more, until told otherwise.</summary>
+    /// <summary>Enables or disables writability events for a socket.</summary>
     internal void WatchWritable(Socket socket, int index, bool wanted) =>
         Control(Epoll.Modify, (int)socket.Handle, index, wanted ? Epoll.Readable | Epoll.Writable : Epoll.Readable);
 
     internal void Forget(Socket socket) => Control(Epoll.Remove, (int)socket.Handle, 0, 0);
 
     /// <summary>
-    /// The indexes of sockets that have something, or of the timer, into <paramref name="ready"/>; their count. Waits at most
-    /// <paramref name="nanoseconds"/>, or without an end if that is negative.
+    /// Writes the indexes of the ready sockets, or <see cref="TimerIndex"/>, to <paramref name="ready"/> and returns
+    /// their count. Waits at most <paramref name="nanoseconds"/>, or indefinitely if that is negative.
     /// </summary>
     internal unsafe int Wait(Span<int> ready, long nanoseconds)
     {
@@ -64,10 +64,11 @@ internal sealed class SocketWaiter : IDisposable
         _ = Libc.Close(_file);
     }
 
-    /// <summary>Setting it also takes back an expiry that nobody has read; 0 turns it off.</summary>
+    /// <summary>Arms the timer, or disarms it for 0. Either clears an unread expiration.</summary>
     private unsafe void SetTimer(long nanoseconds)
     {
-        // The period's seconds and nanoseconds, 0 for once; then those of the first expiry.
+        // struct itimerspec: the interval (0 for a one-shot timer) and the first expiration, each as seconds and
+        // nanoseconds.
         long* times = stackalloc long[4];
         times[0] = times[1] = 0;
         (times[2], times[3]) = Math.DivRem(nanoseconds, 1_000_000_000);

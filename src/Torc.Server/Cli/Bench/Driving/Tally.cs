@@ -4,8 +4,8 @@ using Torc.Server.Cli.Bench.Workloads;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// What one thread counted. The counters may be looked at while it runs; latencies only with the doubt that goes with that.
-/// Times are ticks of <see cref="System.Diagnostics.Stopwatch"/>, latencies nanoseconds.
+/// The statistics of one benchmark thread. Other threads may read the counters during the run, but get only approximate
+/// histograms. Times are <see cref="System.Diagnostics.Stopwatch"/> ticks, and latencies are nanoseconds.
 /// </summary>
 internal sealed class Tally
 {
@@ -22,7 +22,7 @@ internal sealed class Tally
             Latencies[operation] = new LogLinearHistogram();
     }
 
-    /// <summary>By operation.</summary>
+    /// <summary>The latency histograms, indexed by operation type.</summary>
     internal LogLinearHistogram[] Latencies { get; }
 
     /// <summary>Measured operations that failed, by the first word of their error.</summary>
@@ -35,7 +35,7 @@ internal sealed class Tally
 
     internal long LastAnsweredAt { get; set; }
 
-    /// <summary>Measured operations that were answered, without those that failed.</summary>
+    /// <summary>The number of successful operations after the warm-up.</summary>
     internal long Done => Volatile.Read(ref _done);
 
     internal long WarmUp => Volatile.Read(ref _warmUp);

@@ -5,8 +5,9 @@ using Torc.Server.Cli.Bench.Workloads;
 namespace Torc.Server.Cli.Bench.Driving;
 
 /// <summary>
-/// One thread of the load: fills its idle connections with pipelines of operations, waits for any of them, matches replies with
-/// requests, and counts. It ends when the phase grants no more and everything was answered, or all its connections are lost.
+/// One thread of the load generator. It sends pipelines on its idle connections, matches replies to requests, and
+/// records statistics. It exits when the run is over and all replies have arrived, or when all its connections are
+/// lost.
 /// </summary>
 internal sealed class Worker
 {
@@ -64,7 +65,10 @@ internal sealed class Worker
         }
     }
 
-    /// <summary>Until the next operation is due, if a connection is free for it; so that the end is noticed, not for ever.</summary>
+    /// <summary>
+    /// Returns how long to wait for socket events: until the next operation is due if a connection is free, but never
+    /// so long that the end of the run goes unnoticed.
+    /// </summary>
     private long WaitNanoseconds()
     {
         const long Longest = 100_000_000;
@@ -236,7 +240,9 @@ internal sealed class Worker
         waiter.WatchWritable(connection.Socket, connection.Index, connection.WantsWritable);
     }
 
-    /// <summary>What was on its way failed; the others go on without it.</summary>
+    /// <summary>
+    /// Abandons a connection and counts its outstanding operations as failed. The other connections continue.
+    /// </summary>
     private void Lose(SocketWaiter waiter, Connection connection)
     {
         if (connection.Pending.Count > 0)

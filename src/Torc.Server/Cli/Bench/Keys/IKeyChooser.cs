@@ -2,9 +2,9 @@ using Torc.Base;
 
 namespace Torc.Server.Cli.Bench.Keys;
 
-/// <summary>Draws the key of the next operation. One for each thread.</summary>
+/// <summary>Chooses the key of the next benchmark operation. Each thread has its own instance.</summary>
 internal interface IKeyChooser
 {
-    /// <summary>A number below <see cref="KeySpace.Known"/>.</summary>
+    /// <summary>Returns a key number below <see cref="KeySpace.Known"/>.</summary>
     long Next(SeededRandom random);
 }

@@ -1,16 +1,16 @@
 namespace Torc.Server.Cli.Bench.Keys;
 
-/// <summary>Which keys a workload prefers.</summary>
+/// <summary>The distribution from which a benchmark chooses its keys.</summary>
 internal enum KeyDistribution
 {
     Uniform,
 
-    /// <summary>Some keys far more often than others, the popular ones anywhere among the numbers.</summary>
+    /// <summary>A few keys are far more popular than the rest, and are scattered over the key range.</summary>
     Zipfian,
 
-    /// <summary>The keys inserted last most often.</summary>
+    /// <summary>The most recently inserted keys are the most popular.</summary>
     Latest,
 
-    /// <summary>One key half of the time, and otherwise as <see cref="Zipfian"/>.</summary>
+    /// <summary>One key gets half of the operations, and the rest follow <see cref="Zipfian"/>.</summary>
     Hot,
 }

@@ -1,7 +1,8 @@
 namespace Torc.Server.Cli.Bench.Keys;
 
 /// <summary>
-/// Keys by number: those that were there before the run, and behind them those that it inserts. All threads share one.
+/// The numbered keys of a benchmark: the preloaded keys, followed by those inserted during the run. All threads share
+/// one instance.
 /// </summary>
 internal sealed class KeySpace
 {
@@ -17,11 +18,12 @@ internal sealed class KeySpace
     }
 
     /// <summary>
-    /// How many keys a read may choose among, at least 1. Numbers handed out last are left out, as many as may be on their way;
-    /// one that was overtaken by so many others is read before it was written, which counts as a miss.
+    /// The number of keys that reads may choose from, at least 1. It excludes the most recently reserved keys, whose
+    /// inserts may still be in flight. An unusually slow insert can still be overtaken by a read, which then counts as
+    /// a miss.
     /// </summary>
     internal long Known => Math.Max(Math.Max(_loaded, 1), Volatile.Read(ref _next) - _inFlightMax);
 
-    /// <summary>The number of a key that nobody has written yet.</summary>
+    /// <summary>Reserves the number of a new key for an insert.</summary>
     internal long Reserve() => Interlocked.Increment(ref _next) - 1;
 }

@@ -2,7 +2,9 @@ using Torc.Base;
 
 namespace Torc.Server.Cli.Bench.Keys;
 
-/// <summary>Zipfian, counted back from the key that was inserted last.</summary>
+/// <summary>
+/// Chooses keys from a Zipfian distribution in which the most recently inserted key is the most popular.
+/// </summary>
 internal sealed class LatestKeys(KeySpace keys) : IKeyChooser
 {
     private readonly ZipfianRanks _ranks = new(keys.Known);

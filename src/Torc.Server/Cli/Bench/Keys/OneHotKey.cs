@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Server.Cli.Bench.Keys;
 
-/// <summary>The first key for half of all operations, and Zipfian ones for the rest.</summary>
+/// <summary>Chooses key 0 for half of all operations, and uses a Zipfian distribution for the rest.</summary>
 internal sealed class OneHotKey(KeySpace keys) : IKeyChooser
 {
     private readonly ScrambledZipfianKeys _others = new(keys);

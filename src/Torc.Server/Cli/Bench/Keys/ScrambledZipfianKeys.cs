@@ -4,8 +4,8 @@ using Torc.Base;
 namespace Torc.Server.Cli.Bench.Keys;
 
 /// <summary>
-/// Zipfian ranks, spread over the keys by a hash, so that popular keys are not neighbours. As in YCSB the ranks are drawn from
-/// ten thousand million and folded onto the keys: popularity does not change when keys are added.
+/// Chooses keys by hashing Zipfian ranks, so that popular keys are not adjacent. As in YCSB, ranks are drawn from a
+/// fixed range of ten billion and then mapped onto the keys, so the skew does not change when keys are added.
 /// </summary>
 internal sealed class ScrambledZipfianKeys(KeySpace keys) : IKeyChooser
 {

@@ -5,9 +5,10 @@ using System.Text;
 namespace Torc.Server.Cli.Bench.Wire;
 
 /// <summary>
-/// As much of gRPC over HTTP/2 as etcd's Put and Range need, one request at a time on a connection: what this program compares
-/// Torc with, in the same loop. Header blocks are written without compression, so that they need no state, and are not read:
-/// a response that has a message succeeded, one that ends without is an error (gRPC sends its status alone then).
+/// A minimal gRPC over HTTP/2 client for etcd's Put and Range, so that the same load generator can benchmark etcd and
+/// Torc. Each connection carries one request at a time. Request headers are uncompressed, so they need no state, and
+/// response headers are not parsed. A response with a message is a success, and one without is an error, because gRPC
+/// then sends only a status.
 /// <code>
 /// frame    | length 3 | type 1 | flags 1 | stream 4 | payload |          numbers are big-endian
 /// message  | compressed 1 = 0 | length 4 | protobuf |                    in DATA frames
@@ -29,7 +30,9 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
     private const byte Acknowledgement = 1;
     private const byte EndHeaders = 4;
 
-    /// <summary>Bytes received before the server is told that it may send as many more; a quarter of HTTP/2's first window.</summary>
+    /// <summary>
+    /// The number of received bytes after which a WINDOW_UPDATE is sent: a quarter of HTTP/2's initial window.
+    /// </summary>
     private const int WindowUpdateBytes = 16 * 1024;
 
     private static ReadOnlySpan<byte> Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
@@ -58,7 +61,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
 
     public void Set(long key, ReadOnlySpan<byte> value, ArrayBufferWriter<byte> output)
     {
-        // The value is the second field: its tag (2, bytes), its length as a varint, itself.
+        // The value is protobuf field 2 (length-delimited): the tag, the length as a varint, and the bytes.
         Span<byte> head = stackalloc byte[2 + WireText.KeyBytes + 6];
         WriteKeyField(head, key);
         int at = 2 + WireText.KeyBytes;
@@ -107,7 +110,10 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
         return WireReply.NeedMore;
     }
 
-    /// <summary>The message begins with its head; a Range without keys has only its header field, and no key-value field (2).</summary>
+    /// <summary>
+    /// Handles a DATA frame, and replenishes the flow-control window. A Range response found no key if, after the gRPC
+    /// prefix, it has only the header field and no key-value field (field 2).
+    /// </summary>
     private void TakeData(ReadOnlySpan<byte> payload, ArrayBufferWriter<byte> output)
     {
         if (!_hasMessage && payload.Length >= MessageHeadBytes)
@@ -165,7 +171,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
         output.Advance(FrameHeadBytes);
     }
 
-    /// <summary>Field 1, bytes: the key, in both requests.</summary>
+    /// <summary>Writes the key, which is protobuf field 1 of both Put and Range requests.</summary>
     private static void WriteKeyField(Span<byte> into, long key)
     {
         var text = new ArrayBufferWriter<byte>(WireText.KeyBytes);
@@ -175,7 +181,10 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
         text.WrittenSpan.CopyTo(into[2..]);
     }
 
-    /// <summary>HPACK: indexed method and scheme; path, authority, content-type and te as literals that enter no table.</summary>
+    /// <summary>
+    /// Encodes the HPACK headers: method and scheme from the static table, and path, authority, content-type and te as
+    /// literals without indexing.
+    /// </summary>
     private static byte[] HeaderBlock(string path, string authority) =>
     [
         0x83, 0x86,

@@ -3,7 +3,9 @@ using System.Buffers.Text;
 
 namespace Torc.Server.Cli.Bench.Wire;
 
-/// <summary>memcached's text protocol: what this program compares Torc with, in the same loop.</summary>
+/// <summary>
+/// A client for memcached's text protocol, so that the same load generator can benchmark memcached and Torc.
+/// </summary>
 internal sealed class MemcachedWire : IWireProtocol
 {
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
@@ -38,7 +40,9 @@ internal sealed class MemcachedWire : IWireProtocol
 
     public void WaitForReplicas(int replicas, ArrayBufferWriter<byte> output) => throw new NotSupportedException();
 
-    /// <summary>Takes whole replies only: a line, or a value's line, its bytes and END.</summary>
+    /// <summary>
+    /// Consumes only complete replies: either a status line, or a VALUE line followed by its data and END.
+    /// </summary>
     public WireReply Read(ref ReadOnlySpan<byte> input, ArrayBufferWriter<byte> output, out long number, out string error)
     {
         number = 0;

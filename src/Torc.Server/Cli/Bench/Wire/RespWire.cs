@@ -4,8 +4,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Server.Cli.Bench.Wire;
 
 /// <summary>
-/// RESP. The two replies that nearly all are made of, +OK and a whole string of the length that was written, are recognised in
-/// place; everything else, and every reply that arrives in pieces, goes through <see cref="RespReplyReader"/>, which makes objects.
+/// The benchmark's RESP client. A fast path recognizes the two most common replies in place: +OK, and a complete bulk
+/// string of the configured value size. Other replies, and fragmented ones, go through <see cref="RespReplyReader"/>,
+/// which allocates.
 /// </summary>
 internal sealed class RespWire : IWireProtocol
 {

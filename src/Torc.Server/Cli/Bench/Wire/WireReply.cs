@@ -1,18 +1,18 @@
 namespace Torc.Server.Cli.Bench.Wire;
 
-/// <summary>What came back for one request.</summary>
+/// <summary>The result of parsing one reply in a benchmark.</summary>
 internal enum WireReply
 {
-    /// <summary>Not all of it is here yet.</summary>
+    /// <summary>The reply has not fully arrived yet.</summary>
     NeedMore,
     Done,
 
-    /// <summary>Answered, and there was no such key.</summary>
+    /// <summary>The request succeeded, but the key does not exist.</summary>
     Missing,
 
-    /// <summary>The server answered with an error, whose first word says which.</summary>
+    /// <summary>The server replied with an error.</summary>
     Failed,
 
-    /// <summary>It makes no sense as the protocol: the connection is of no more use.</summary>
+    /// <summary>The input violates the protocol, so the connection is unusable.</summary>
     Broken,
 }

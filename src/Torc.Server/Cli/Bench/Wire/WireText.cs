@@ -5,10 +5,10 @@ using Torc.Base;
 
 namespace Torc.Server.Cli.Bench.Wire;
 
-/// <summary>Bytes that the protocols share: keys, numbers, words.</summary>
+/// <summary>Helpers for keys, numbers and error codes that all benchmark protocols share.</summary>
 internal static class WireText
 {
-    /// <summary>Of every key: <c>user</c> and its number in 12 digits.</summary>
+    /// <summary>The length of every key, which is <c>user</c> followed by a 12-digit number.</summary>
     internal const int KeyBytes = 16;
 
     private const int NumberDigits = 12;

@@ -1,4 +1,4 @@
 namespace Torc.Server.Cli.Bench.Workloads;
 
-/// <summary>The load could not begin; the message is one line for the user.</summary>
+/// <summary>The benchmark could not start. The message is a one-line explanation for the user.</summary>
 internal sealed class BenchFailedException(string message) : Exception(message);

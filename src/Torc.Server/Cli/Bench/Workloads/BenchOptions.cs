@@ -5,7 +5,7 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Bench.Workloads;
 
-/// <summary>What is spoken with the targets.</summary>
+/// <summary>The wire protocol of the benchmarked servers.</summary>
 internal enum BenchProtocol
 {
     Resp,
@@ -13,7 +13,9 @@ internal enum BenchProtocol
     Etcd,
 }
 
-/// <summary>What <c>torc bench</c> was asked to do. <see cref="Check"/> says what makes no sense, before anything is sent.</summary>
+/// <summary>
+/// The options of <c>torc bench</c>. <see cref="Check"/> rejects invalid values before anything is sent.
+/// </summary>
 internal sealed record BenchOptions
 {
     internal const int ConnectionsMax = 10_000;
@@ -43,14 +45,14 @@ internal sealed record BenchOptions
 
     internal int ValueBytes { get; init; } = 100;
 
-    /// <summary>0: as many as fit into <see cref="Seconds"/>.</summary>
+    /// <summary>The total number of operations, or 0 to run for <see cref="Seconds"/> instead.</summary>
     internal long Requests { get; init; }
 
     internal double Seconds { get; init; } = SecondsDefault;
 
     internal double WarmUpSeconds { get; init; }
 
-    /// <summary>Operations a second, over all connections; 0: as fast as replies come.</summary>
+    /// <summary>The target operations per second over all connections, or 0 for no limit.</summary>
     internal double Rate { get; init; }
 
     internal int WaitReplicas { get; init; }
@@ -60,10 +62,10 @@ internal sealed record BenchOptions
 
     internal string Password { get; init; } = "";
 
-    /// <summary>Whose it is; empty: the default user's.</summary>
+    /// <summary>The user to authenticate as, or empty for the default user.</summary>
     internal string User { get; init; } = "";
 
-    /// <summary>Null: plain.</summary>
+    /// <summary>The TLS configuration, or null for plaintext connections.</summary>
     internal TlsClient? Tls { get; init; }
 
     /// <summary>The limit for connecting and logging in; 0 means no limit.</summary>
@@ -73,7 +75,7 @@ internal sealed record BenchOptions
 
     internal bool Load { get; init; }
 
-    /// <summary>The run that writes all keys: to its end, without a warm-up and as fast as it goes.</summary>
+    /// <summary>Returns the options for preloading all keys, without a warm-up or a rate limit.</summary>
     internal BenchOptions ForLoading() => this with
     {
         Workload = Workload.Find(Workload.LoadName)!,

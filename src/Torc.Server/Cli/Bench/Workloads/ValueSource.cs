@@ -2,7 +2,9 @@ using Torc.Base;
 
 namespace Torc.Server.Cli.Bench.Workloads;
 
-/// <summary>Values of one length that differ and do not compress: pieces of one random text, from any place in it.</summary>
+/// <summary>
+/// Generates varied, hard-to-compress values of a fixed length, by slicing one random text at random offsets.
+/// </summary>
 internal sealed class ValueSource
 {
     private const int PlacesCount = 64 * 1024;

@@ -3,8 +3,8 @@ using Torc.Server.Cli.Bench.Keys;
 namespace Torc.Server.Cli.Bench.Workloads;
 
 /// <summary>
-/// A mix of operations in percent, which add up to 100. A to F are the core workloads of the Yahoo! Cloud Serving Benchmark
-/// (Cooper and others, SoCC 2010).
+/// A mix of benchmark operations, as percentages that add up to 100. A to F are the core workloads of the Yahoo! Cloud
+/// Serving Benchmark (Cooper et al., SoCC 2010).
 /// </summary>
 internal sealed record Workload(string Name, string Meaning, KeyDistribution Distribution)
 {
@@ -43,7 +43,7 @@ internal sealed record Workload(string Name, string Meaning, KeyDistribution Dis
     internal static Workload? Find(string name) =>
         Array.Find(Known, workload => string.Equals(workload.Name, name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>The operation for a draw from 0 to 99.</summary>
+    /// <summary>Maps a random number from 0 to 99 to an operation type.</summary>
     internal Operation At(int percent)
     {
         if ((percent -= Reads) < 0)

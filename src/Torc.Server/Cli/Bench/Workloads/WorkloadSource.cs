@@ -3,7 +3,9 @@ using Torc.Server.Cli.Bench.Keys;
 
 namespace Torc.Server.Cli.Bench.Workloads;
 
-/// <summary>Draws the operations of one thread: the same seed gives the same ones.</summary>
+/// <summary>
+/// Generates the random operations of one benchmark thread. The same seed produces the same sequence.
+/// </summary>
 internal sealed class WorkloadSource
 {
     internal const int ScanKeysMax = 100;

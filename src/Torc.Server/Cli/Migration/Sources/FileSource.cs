@@ -24,7 +24,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
     private bool HasManifest =>
         Directory.Exists(path) || path.EndsWith(AofManifest.Extension, StringComparison.Ordinal);
 
-    /// <summary>A text that changes when one of the files does.</summary>
+    /// <summary>Returns a fingerprint of the files' sizes and modification times, for detecting changes.</summary>
     internal string ReadVersion() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
         .Select(static file => file.Exists ? $"{file.Length}:{file.LastWriteTimeUtc.Ticks}" : ""));
 

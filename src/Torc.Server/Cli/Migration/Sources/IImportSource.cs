@@ -13,8 +13,13 @@ internal interface IImportSource
 
     /// <summary>Reads all records, and shows the progress of this step.</summary>
     /// <param name="step">Names the step, such as "importing".</param>
-    /// <param name="take">May throw <see cref="InvalidDataException"/>, to which the source adds its position.</param>
-    /// <param name="spool">Null if every value has to be in memory.</param>
+    /// <param name="take">
+    /// Receives each record. If it throws <see cref="InvalidDataException"/>, the source adds its position to the
+    /// error.
+    /// </param>
+    /// <param name="spool">
+    /// Allows spooling large collections to temporary files. If null, every value is held in memory.
+    /// </param>
     /// <param name="cancelled">Ends the reading with an exception.</param>
     void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled);
 }

@@ -7,11 +7,13 @@ namespace Torc.Server.Cli.Migration.Sources;
 internal static class RdbSnapshot
 {
     /// <summary>Returns the database that is selected after the snapshot.</summary>
-    /// <param name="input">Is positioned at the header.</param>
-    /// <param name="name">The file or the server.</param>
+    /// <param name="input">The input, positioned at the RDB header.</param>
+    /// <param name="name">The name of the file or server, for error messages.</param>
     /// <param name="isFile">If false, an early end is a lost connection, which the caller may retry.</param>
     /// <param name="take">Receives the records.</param>
-    /// <param name="spool">Null if every value has to be in memory.</param>
+    /// <param name="spool">
+    /// Allows spooling large collections to temporary files. If null, every value is held in memory.
+    /// </param>
     internal static int Read(
         SourceInput input, string name, bool isFile, Action<SourceRecord> take, SpoolOptions? spool = null)
     {

@@ -30,7 +30,9 @@ internal sealed class RedisSource : IImportSource
     /// <param name="url">The server, or any node of a cluster.</param>
     /// <param name="tls">The certificates for TLS.</param>
     /// <param name="timeoutMs">The limit for connecting and for ordinary commands.</param>
-    /// <param name="spoolDirectory">Where a snapshot waits until the cluster can store it.</param>
+    /// <param name="spoolDirectory">
+    /// The directory in which a received snapshot is buffered until the cluster can store it.
+    /// </param>
     internal RedisSource(SourceUrl url, ClientTlsOptions tls, int timeoutMs, string spoolDirectory)
     {
         _address = url.Address;
@@ -163,10 +165,11 @@ internal sealed class RedisSource : IImportSource
             }
             catch (IOException error)
             {
-                failures.Add(error); // Another member knows them too.
+                failures.Add(error); // Try the next member, which also knows the primaries.
             }
         }
-        // A refusal means that the cluster was shut down, so it is reported only if every member refuses.
+        // A refused connection is taken to mean that the cluster was shut down, so report it only if every member
+        // refuses.
         throw failures.FindLast(static error => !ClientSocket.IsRefusal(error)) ?? failures[^1];
     }
 

@@ -22,7 +22,7 @@ internal sealed class ReplicaCheck
     private readonly RedisSource _source;
     private readonly InfoFields[] _start;
 
-    /// <summary>The source has to hear from its primary after this moment.</summary>
+    /// <summary>Records the current replication offsets, which must advance for the check to pass.</summary>
     internal ReplicaCheck(RedisSource source)
     {
         _source = source;
@@ -30,13 +30,16 @@ internal sealed class ReplicaCheck
         Array.ForEach(_start, RequireLink);
     }
 
-    /// <param name="replication">The section of INFO with that name.</param>
+    /// <param name="replication">The reply to INFO replication.</param>
     internal static bool HasLostPrimary(InfoFields replication) =>
         replication["master_link_status"] is not (null or "up");
 
-    /// <summary>Returns at once for a primary.</summary>
-    /// <param name="status">Says why this takes time.</param>
-    /// <param name="throwIfStopped">Can end the wait.</param>
+    /// <summary>
+    /// Waits until the source has received data from its primary. Returns immediately if the source is itself a
+    /// primary.
+    /// </summary>
+    /// <param name="status">Shows the reason for the wait.</param>
+    /// <param name="throwIfStopped">Called on each poll, and throws to abort the wait.</param>
     internal void Run(StatusLine status, Action throwIfStopped)
     {
         foreach ((SlotShare share, InfoFields start) in _source.Shares.Zip(_start))

@@ -47,7 +47,9 @@ internal sealed class ReplicationLink : IDisposable
 
     internal SourceInput Input { get; }
 
-    /// <summary>An <see cref="IOException"/> if the server may accept the command later.</summary>
+    /// <summary>
+    /// Converts an error reply to an exception, which is an <see cref="IOException"/> if a retry may succeed.
+    /// </summary>
     internal static Exception Refusal(HostAndPort server, string error) => error.Split(' ')[0] switch
     {
         "LOADING" or "BUSY" or "NOMASTERLINK" or "MASTERDOWN" => new IOException($"{server} says: {error}"),
@@ -124,7 +126,9 @@ internal sealed class ReplicationLink : IDisposable
         _stream.Dispose();
     }
 
-    /// <summary>Older servers refuse the options that they do not know, which does no harm.</summary>
+    /// <summary>
+    /// Authenticates and announces the replica's capabilities. Older servers reject unknown options, which is harmless.
+    /// </summary>
     private void Greet()
     {
         if (_access.Login is { } login && Call(login) is ['-', .. var error])

@@ -9,16 +9,19 @@ namespace Torc.Server.Cli.Migration.Sources;
 /// </summary>
 /// <remarks>
 /// No file lists the slots that its node owns, and only Redis 7.4 and Valkey 8 or later record that the node is part of
-/// a cluster at all. But keys spread evenly over the slots, so a missing primary leaves ranges without a key that are
-/// too long to be chance. A few hundred keys that differ only in a counter can leave such ranges too, because CRC-16 is
-/// linear. With so few keys, the result is therefore only a doubt, unless the file says that it comes from a cluster.
+/// a cluster at all. But keys spread evenly over the slots, so a missing primary leaves empty ranges that are too long
+/// to occur by chance. A few hundred keys that differ only in a counter can leave such ranges too, because CRC-16 is
+/// linear. With so few keys, the verdict is therefore only <c>Doubtful</c>, unless the file is marked as coming from a
+/// cluster.
 /// </remarks>
 internal sealed class SlotCoverage
 {
     private const int GapSlotsMin = 256, ConclusiveSlotsMin = 300;
     private const double ChanceMax = 1e-9;
 
-    /// <summary>A cluster has at least two primaries if one is missing, so one file lacks about half or more.</summary>
+    /// <summary>
+    /// A single file from a cluster with two or more primaries lacks about half of the slots, or more.
+    /// </summary>
     private const int SingleFileMissingSlotsMin = Slots.Count * 45 / 100;
 
     private readonly BitArray _all = new(Slots.Count), _current = new(Slots.Count);

@@ -6,14 +6,14 @@ namespace Torc.Server.Cli.Migration.Sources;
 
 /// <summary>The hash slots of one primary of a Redis Cluster.</summary>
 /// <param name="First">The lowest slot, which identifies the primary across failovers.</param>
-/// <param name="Slots">Null for a server that is no cluster.</param>
+/// <param name="Slots">The owned slots, or null for a standalone server.</param>
 internal sealed record SlotShare(int First, BitArray? Slots)
 {
     internal static SlotShare Everything { get; } = new(0, null);
 
     /// <summary>
-    /// A key that moves is created in one primary's stream and deleted in another's. The streams have no common order,
-    /// so the deletion could win.
+    /// The error for resharding during an import. A migrating key is created in one primary's replication stream and
+    /// deleted in another's. The streams have no common order, so the deletion could win.
     /// </summary>
     internal static MigrationException Resharded() => new("the Redis Cluster is moving hash slots, which an import "
         + "cannot follow. When the resharding is complete, start the import again with --flush");

@@ -25,7 +25,7 @@ internal sealed class SnapshotSpool : Stream
     /// <param name="store">A seekable stream, which the spool disposes of.</param>
     /// <param name="capacityBytes">The store exceeds this size by at most one piece.</param>
     /// <param name="receive">Blocks until it can return the next piece, which is empty at the end.</param>
-    /// <param name="onFull">Is called when the transfer has to wait for the reader for the first time.</param>
+    /// <param name="onFull">Called the first time that the transfer has to wait for the reader.</param>
     internal SnapshotSpool(Stream store, long capacityBytes, Func<ReadOnlySpan<byte>> receive, Action onFull)
     {
         _store = store;

@@ -3,7 +3,7 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Server.Cli.Migration.Sources;
 
-/// <summary>Finds clients that write to the source after the moment from which an import cannot include it.</summary>
+/// <summary>Detects writes to the source server that arrive too late for an import to include them.</summary>
 internal sealed class SourceWriteCheck
 {
     private const int AttemptsMax = 5, RetryPauseMs = 1_000;
@@ -14,7 +14,7 @@ internal sealed class SourceWriteCheck
     private readonly int _retryPauseMs;
     private bool _hasWarned, _hasReportedShutdown;
 
-    /// <summary>Writes count from now on.</summary>
+    /// <summary>Records the baseline, so that any later write is detected.</summary>
     internal SourceWriteCheck(RedisSource source, bool allowsWrites)
         : this([.. source.Shares.Select(share => new Func<WriteCounts>(() => source.CountWrites(share)))], allowsWrites)
     {
@@ -30,8 +30,8 @@ internal sealed class SourceWriteCheck
     }
 
     /// <summary>Throws if there were writes or the source is unreachable. Only warns if writes are allowed.</summary>
-    /// <param name="period">Such as "during the import".</param>
-    /// <param name="advice">How to avoid writes.</param>
+    /// <param name="period">Describes the checked period in messages, such as "during the import".</param>
+    /// <param name="advice">The advice in the error message on how to prevent such writes.</param>
     internal void Run(string period, string advice)
     {
         if (_hasWarned)

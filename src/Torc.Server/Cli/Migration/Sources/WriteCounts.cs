@@ -5,7 +5,9 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Server.Cli.Migration.Sources;
 
-/// <summary>A server's statistics at one moment. Two of them show whether clients have written in between.</summary>
+/// <summary>
+/// A snapshot of a Redis server's statistics. Comparing two snapshots shows whether clients wrote in between.
+/// </summary>
 /// <remarks>
 /// The replication offset cannot show that, because heartbeats and expiring keys move it too. Neither counter of INFO
 /// is enough alone: a save resets the number of changes, and the calls include those that changed nothing, such as a
@@ -24,7 +26,9 @@ internal sealed class WriteCounts(InfoFields info, int snapshotsRead)
 
     private int SnapshotsRead => snapshotsRead;
 
-    /// <summary>Says what the source did, or returns null if no client has written since the earlier counts.</summary>
+    /// <summary>
+    /// Describes the writes or restart since the earlier snapshot, or returns null if there were none.
+    /// </summary>
     internal string? DescribeWritesSince(WriteCounts earlier)
     {
         if (info["run_id"] != earlier.Info["run_id"])
@@ -62,7 +66,10 @@ internal sealed class WriteCounts(InfoFields info, int snapshotsRead)
 
     private long CallsOf(string field) => info.Number(field, "calls") - info.Number(field, "failed_calls");
 
-    /// <summary>A replica cannot tell a client's delete from that of an expired key or field.</summary>
+    /// <summary>
+    /// Whether a command is a client's write. Deletes on a replica do not count, because they may come from expiring
+    /// keys or fields.
+    /// </summary>
     private bool IsClientWrite(string name) => !(info["role"] == "slave" && name is "del" or "unlink" or "hdel")
         && Table.FindPublic(Encoding.UTF8.GetBytes(name)) is { } spec
         && (spec.IsWrite || spec.Subcommands.Any(static subcommand => subcommand.IsWrite));

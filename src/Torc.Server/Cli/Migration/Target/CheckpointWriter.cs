@@ -46,7 +46,9 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
     /// <summary>Until the next checkpoint, an import that restarts has to copy the keys again.</summary>
     internal void Invalidate() => Store(new Checkpoint(Stored.Source));
 
-    /// <summary>Runs a flush or SWAPDB, which would delete or move the key, and stores an invalid checkpoint.</summary>
+    /// <summary>
+    /// Runs a flush or SWAPDB, which would delete or move the checkpoint key, and then stores an invalid checkpoint.
+    /// </summary>
     internal void RunWithoutKey(Action change)
     {
         OpenImport.Record(cluster, ImportPhase.Flushing, Stored.Source);
@@ -112,7 +114,7 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
             throw new IOException("the checkpoint changed during a commit");
         if (exec.IsError)
             return new CommitResult(CommitState.Rejected, [.. ErrorsIn(replies[1..^1], queued), (-1, exec.Text)]);
-        // After an error, TORC.CHECKPOINT only says that it did not run.
+        // Drop the last error, in which TORC.CHECKPOINT only reports that an earlier command failed.
         return ErrorsIn(exec.Items, queued) is [_, ..] errors
             ? new CommitResult(CommitState.PartlyFailed, errors.Length > 1 ? errors[..^1] : errors)
             : new CommitResult(CommitState.Committed);

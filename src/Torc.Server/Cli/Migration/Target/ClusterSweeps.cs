@@ -15,7 +15,10 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
     internal long CountKeys(IEnumerable<int> databases) =>
         databases.Sum(database => cluster.Require(database, "DBSIZE").Integer);
 
-    /// <summary>Counts the keys that came from one primary, or from a server that is no cluster (null).</summary>
+    /// <summary>
+    /// Counts the imported keys in one source primary's slots, or all imported keys if <paramref name="slots"/> is
+    /// null.
+    /// </summary>
     internal long CountImportedKeys(BitArray? slots) => slots is null
         ? CountKeys(ClusterReader.Databases)
             - cluster.Require(0, "EXISTS", Checkpoint.KeyOf(0), Checkpoint.InexactKeyOf(0)).Integer
@@ -40,7 +43,10 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
         }
     }
 
-    /// <summary>Records that an import is about to hold expiry times, and returns its first checkpoint.</summary>
+    /// <summary>
+    /// Records the start of a command replay, during which imported keys do not expire, and returns its first
+    /// checkpoint.
+    /// </summary>
     internal Checkpoint BeginReplay(string source, bool flushes)
     {
         if (flushes)
@@ -54,7 +60,7 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
         return start;
     }
 
-    /// <summary>Releases the held expiry times, and deletes the checkpoints.</summary>
+    /// <summary>Restores the expiry times that were suspended for the replay, and deletes the checkpoints.</summary>
     internal void FinishReplay(string source)
     {
         // Keys expire by themselves from now on, so the import must never resume, even if this step is interrupted.

@@ -10,7 +10,7 @@ internal sealed class EvictionCounts
 
     private long _evicted;
 
-    /// <summary>Any thread may read this.</summary>
+    /// <summary>The number of keys evicted during the import. Any thread may read it.</summary>
     internal long Evicted => Interlocked.Read(ref _evicted);
 
     internal int Processes => _counters.Count;
@@ -18,9 +18,12 @@ internal sealed class EvictionCounts
     /// <summary>Whether any process has evicted keys, even before the import.</summary>
     internal bool HasEverEvicted => _counters.Values.Any(static counter => counter > 0);
 
-    /// <summary>Returns false if the process has evictions that may be from before or during the import.</summary>
+    /// <summary>
+    /// Records a node process's counter. Returns false if it has evictions that cannot be dated to before or during the
+    /// import.
+    /// </summary>
     /// <param name="info">The process's reply to INFO.</param>
-    /// <param name="importSeconds">The import's age when the process was asked, or null for the baseline.</param>
+    /// <param name="importSeconds">The seconds since the import began, or null when recording the baseline.</param>
     internal bool TryAdd(InfoFields info, long? importSeconds)
     {
         string process = info["run_id"] ?? "";

@@ -7,13 +7,16 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Migration.Target;
 
 /// <summary>
-/// Counts the keys that the cluster evicts during an import. A node that evicts still acknowledges every write, and it
-/// counts only its own evictions, so every node has to be asked. A background thread asks once a second, which stops an
-/// import early and keeps the count of a node that restarts.
+/// Counts the keys that the cluster evicts during an import. A node that evicts still acknowledges every write, and
+/// counts only its own evictions, so every node must be polled. A background thread polls once per second, so that the
+/// import can stop early and a node's count is not lost if it restarts.
 /// </summary>
 internal sealed class EvictionWatch(TargetCluster target) : IDisposable
 {
-    /// <summary>Also long enough for a node to notice that the last writes have exceeded its limit.</summary>
+    /// <summary>
+    /// The polling interval, which is also long enough for a node to notice that the last writes exceeded its memory
+    /// limit.
+    /// </summary>
     private const int PollMs = 1_000;
 
     private const int ReplyMsMax = 5_000;
@@ -28,7 +31,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
 
     internal long Evicted => _counts.Evicted;
 
-    /// <summary>After <see cref="Refresh"/>: whether there may be evictions that are not counted.</summary>
+    /// <summary>Whether some evictions may have gone uncounted. Valid after <see cref="Refresh"/>.</summary>
     internal bool IsUncertain => _mayEvict && _hasMissedSome;
 
     /// <param name="resumes">Whether an earlier process has written some of the keys.</param>
@@ -52,7 +55,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
         Refresh();
     }
 
-    /// <summary>Asks all current members now, unless the cluster's policy is not to evict.</summary>
+    /// <summary>Polls all current members immediately, unless the eviction policy is noeviction.</summary>
     internal void Refresh()
     {
         if (!_mayEvict)
@@ -65,7 +68,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
         }
     }
 
-    /// <param name="alternative">Continues the advice to raise maxmemory.</param>
+    /// <param name="alternative">Text to append to the advice to raise maxmemory.</param>
     internal void ThrowIfEvicted(string alternative = "")
     {
         if (Evicted > 0)

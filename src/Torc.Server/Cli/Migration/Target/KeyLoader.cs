@@ -14,7 +14,7 @@ internal sealed class KeyLoader(TargetCluster cluster) : IDisposable
 {
     private const int Connections = 3;
 
-    /// <summary>A longer batch is awaited at once, so that only one long value is in memory.</summary>
+    /// <summary>A larger batch is awaited immediately, so that only one large value is in memory at a time.</summary>
     private const int OverlappedBytesMax = 16 << 20;
 
     private readonly FailoverChannel[] _channels =

@@ -42,7 +42,9 @@ internal sealed class TargetCluster
 
     internal long Id => _facts["cluster"]!.Integer;
 
-    /// <summary>The address that the user named, and then those of the members at the start.</summary>
+    /// <summary>
+    /// The address that the user specified, followed by the members' addresses when this object was created.
+    /// </summary>
     internal HostAndPort[] Addresses { get; }
 
     internal int ArgumentBytes { get; }
@@ -66,7 +68,10 @@ internal sealed class TargetCluster
         }
     }
 
-    /// <summary>Connects to one member. From this machine, its advertised address may lead somewhere else.</summary>
+    /// <summary>
+    /// Connects to one member and verifies its cluster ID, because from this machine an advertised address may lead to
+    /// another cluster.
+    /// </summary>
     internal NodeConnection Open(HostAndPort address, int timeoutMs)
     {
         NodeConnection node = NodeConnection.OpenExactly(address, _access with { TimeoutMs = timeoutMs });
@@ -83,7 +88,7 @@ internal sealed class TargetCluster
         }
     }
 
-    /// <summary>The addresses of the members now.</summary>
+    /// <summary>Fetches the addresses of the current members.</summary>
     internal HostAndPort[] ReadMembers() => [.. AddressesOf(Describe([])["addresses"]!)];
 
     /// <summary>Throws unless the user may run these commands on all keys.</summary>

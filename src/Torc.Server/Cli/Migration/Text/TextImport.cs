@@ -15,12 +15,16 @@ internal interface IRowReader
     IEnumerable<TextRow> Read(TextReader text, Action<string> warn);
 }
 
-/// <summary>What CSV and JSON Lines have in common: the character set, repeated keys, and line numbers.</summary>
+/// <summary>
+/// Imports a CSV or JSON Lines file. It handles character encoding, duplicate keys and the line numbers in errors for
+/// both formats.
+/// </summary>
 internal static class TextImport
 {
     internal static void Read(Stream file, string name, FileFormat format, Action<SourceRecord> take)
     {
-        // With a preamble of its own, this encoding stays strict after a UTF-8 byte order mark.
+        // The encoding needs a preamble. Otherwise StreamReader would switch to a lenient decoder on seeing a UTF-8
+        // byte order mark.
         var strict = new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
         using var text = new StreamReader(file, strict, detectEncodingFromByteOrderMarks: true, leaveOpen: true);
         IRowReader rows = format == FileFormat.Csv ? new CsvRowReader() : new JsonRowReader();

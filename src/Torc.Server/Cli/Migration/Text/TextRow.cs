@@ -9,8 +9,8 @@ using Torc.Server.Services.Migration;
 namespace Torc.Server.Cli.Migration.Text;
 
 /// <summary>
-/// One key as the fields that CSV and JSON Lines share; null is a field that is absent. A value that has no text form,
-/// such as a stream or a binary string, is a DUMP payload in Base64, so an export loses nothing.
+/// One key and its value as a row of a CSV or JSON Lines file, with null for absent fields. A value that has no text
+/// form, such as a stream or a binary string, is stored as a DUMP payload in Base64, so an export loses nothing.
 /// </summary>
 internal sealed record TextRow(
     string? Database, string? Key, string? Type, string? ExpiresAt, string? Value, string? KeyBase64, string? Dump)
@@ -59,7 +59,9 @@ internal sealed record TextRow(
 
     internal static string Quote(string text) => KeyText.Of(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Padding alone stands for no bytes, because an empty cell is an absent field.</summary>
+    /// <summary>
+    /// Decodes Base64. A single "=" represents zero bytes, because an empty cell means an absent field.
+    /// </summary>
     private static byte[] FromBase64(string text, string field) => text == "=" ? []
         : System.Buffers.Text.Base64.IsValid(text) ? Convert.FromBase64String(text)
         : throw new InvalidDataException($"{field} is not Base64");

@@ -12,8 +12,8 @@ using Torc.Server.Services.Migration;
 namespace Torc.Server.Cli.Migration.Text;
 
 /// <summary>
-/// The text form of a value. A string or JSON document is itself, a list or set is a JSON array, and a hash or sorted
-/// set is a JSON object.
+/// Converts values to and from their text form in CSV and JSON Lines files. A string or JSON document is written as is,
+/// a list or set as a JSON array, and a hash or sorted set as a JSON object.
 /// </summary>
 internal static class TextValue
 {
