@@ -6,15 +6,15 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Hosting;
 
 /// <summary>
-/// Settings that say how a cluster or a data directory is to be made. Once there is one, it has its own values, and what the user writes changes
-/// nothing: here is what counts.
+/// Settings that apply only when a cluster or a data directory is created. After that, the stored values are in effect,
+/// and the configured values are ignored.
 /// </summary>
 internal static class FixedSettings
 {
-    /// <summary>The values that count, of those settings that are fixed by now.</summary>
-    /// <param name="identity">Of the data directory.</param>
-    /// <param name="map">Of the cluster, or null before there is one.</param>
-    /// <param name="self">This node's id in it.</param>
+    /// <summary>Returns the effective values of the settings that are already fixed.</summary>
+    /// <param name="identity">The identity stored in the data directory.</param>
+    /// <param name="map">The cluster map, or null if the node has no cluster yet.</param>
+    /// <param name="self">This node's ID in the map.</param>
     internal static Dictionary<Setting, object> Counting(Identity identity, ClusterMap? map, ushort self)
     {
         var counting = new Dictionary<Setting, object>
@@ -39,13 +39,17 @@ internal static class FixedSettings
         return counting;
     }
 
-    /// <summary>One line for each that the user wrote otherwise: what counts, and how it is changed.</summary>
+    /// <summary>
+    /// Returns a message for each setting whose configured value differs from its effective value, with advice on how
+    /// to change it.
+    /// </summary>
     internal static IEnumerable<string> Differences(SettingValues settings, IReadOnlyDictionary<Setting, object> counting)
     {
         foreach ((Setting setting, object counts) in counting.OrderBy(static pair => pair.Key.Name, StringComparer.Ordinal))
         {
             object given = settings.Written(setting).Value;
-            bool isChosen = !settings.IsDefault(setting) && setting != SettingTable.Shards; // see ShardCountChange
+            // ShardCountChange applies and reports a different number of shards.
+            bool isChosen = !settings.IsDefault(setting) && setting != SettingTable.Shards;
             bool moves = setting == SettingTable.Rack
                 && settings.Get(HealingSettings.MoveOnRackChange) == SwitchChoice.On;
             if ((isChosen || moves) && !setting.IsSame(given, counts))

@@ -75,8 +75,10 @@ internal static class NodeConfiguration
         DebugAccess = settings.Get(SettingTable.EnableDebugCommand),
     };
 
-    /// <param name="settings">What the user set.</param>
-    /// <param name="founders">Of a member: the first nodes that its data directory names.</param>
+    /// <param name="settings">The user's settings.</param>
+    /// <param name="founders">
+    /// If the node is already a member, the cluster's first nodes as recorded in its data directory. Otherwise null.
+    /// </param>
     internal static FormationSettings Formation(SettingValues settings, string? founders)
     {
         ConsistencyLevel read = Level(settings.Get(SettingTable.ReadConsistency));
@@ -104,7 +106,10 @@ internal static class NodeConfiguration
         settings.AdvertisedRespPort, settings.AdvertisedHttpPort,
         settings.Get(SettingTable.DataCentre), settings.Get(SettingTable.Rack), settings.Get(SettingTable.Weight), birth);
 
-    /// <summary>The same for a member. One that was told no host to be reached by is taken to be on the host that the map has, or the others could not dial it.</summary>
+    /// <summary>
+    /// Adjusts the description of a node that is already a member. If its settings give no reachable host, it keeps the
+    /// host in the cluster map, so that its peers can still connect to it.
+    /// </summary>
     internal static NodeInfo Member(SettingValues settings, NodeInfo self, ClusterMap? map) =>
         !settings.IsReachable && map?.NodeOf(self.Id) is { } listed && HostAndPort.TryParse(listed.PeerAddress, out HostAndPort known)
             ? self with { PeerAddress = (known with { Port = settings.PeerAddress.Port }).ToString() }
@@ -136,10 +141,12 @@ internal static class NodeConfiguration
         JoinsQuotedText = ValkeySettings.DialectOf(settings).JoinsQuotedText,
     };
 
-    /// <summary>Every setting by name, with the names that Redis's clients and tools ask for.</summary>
-    /// <param name="settings">As the user wrote them.</param>
-    /// <param name="clusterPort">On which the node listens for cluster clients.</param>
-    /// <param name="counting">Of <see cref="FixedSettings"/>: what counts instead.</param>
+    /// <summary>
+    /// Returns every setting for CONFIG GET, including the Redis names that clients and tools ask for.
+    /// </summary>
+    /// <param name="settings">The user's settings.</param>
+    /// <param name="clusterPort">The port on which the node listens for cluster clients.</param>
+    /// <param name="counting">The effective values from <see cref="FixedSettings"/>, which override the user's.</param>
     internal static FrozenDictionary<string, string> Shown(SettingValues settings, int clusterPort, IReadOnlyDictionary<Setting, object> counting)
     {
         var shown = new Dictionary<string, string>(RedisSettings.Shown(settings), StringComparer.Ordinal)

@@ -26,12 +26,15 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Hosting;
 
 /// <summary>
-/// A node at work: its shards with their threads, its control plane, its peers and its clients. Made in the order
-/// <see cref="Recover"/>, <see cref="Start"/>, <see cref="Drain"/>, <see cref="StopCleanly"/>; a node that was only recovered stops cleanly too.
+/// A running node: its shards and their threads, its control plane, and its peer and client connections. Call
+/// <see cref="Recover"/>, <see cref="Start"/>, <see cref="Drain"/> and <see cref="StopCleanly"/> in that order. A node
+/// that was recovered but never started can also be stopped cleanly.
 /// </summary>
 internal sealed class NodeHost : IDisposable
 {
-    /// <summary>A peer is silent for this many times the down limit before its connection is given up.</summary>
+    /// <summary>
+    /// A peer's connection is closed when it has been silent for this multiple of the failure detection timeout.
+    /// </summary>
     private const int SilenceFactor = 2;
 
     private const long EditedBytesMin = 1 << 20;
@@ -62,7 +65,9 @@ internal sealed class NodeHost : IDisposable
     private bool _wasDiskFull, _wasMemoryFull;
     private bool _toldFixedSettings;
 
-    internal NodeHost(LiveSettings live, int clusterPort, NodeStorage home, ClientRegistry clients, LoopTransport transport, IFatalErrorHandler fate, ILoggerFactory loggers)
+    internal NodeHost(
+        LiveSettings live, int clusterPort, NodeStorage home, ClientRegistry clients, LoopTransport transport,
+        IFatalErrorHandler fate, ILoggerFactory loggers)
     {
         _live = live;
         SettingValues settings = _settings = live.Now;
@@ -111,10 +116,10 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Raised on the timer thread once a second. Subscribe before <see cref="Start"/>.</summary>
     internal event Action? Housekeeping;
 
-    /// <summary>On which it listens for cluster clients; 0 without one.</summary>
+    /// <summary>The port for Redis Cluster clients, or 0 if there is none.</summary>
     internal int ClusterPort { get; }
 
-    /// <summary>Peers at one time that have not shown yet who they are.</summary>
+    /// <summary>The maximum number of concurrent peer connections that have not yet authenticated.</summary>
     internal required int UnauthenticatedPeersMax { get; init; }
 
     internal required NodeTls Tls { get; init; }
@@ -129,7 +134,7 @@ internal sealed class NodeHost : IDisposable
 
     internal BrokerHost Broker => _broker;
 
-    /// <summary>Canceled when the node leaves the cluster's links.</summary>
+    /// <summary>Canceled when the node closes its peer links during shutdown.</summary>
     internal CancellationToken Stopping => _stopping.Token;
 
     internal PauseBarrier PauseBarrier { get; }
@@ -143,15 +148,18 @@ internal sealed class NodeHost : IDisposable
     /// <summary>True between <see cref="Start"/> and <see cref="StopCleanly"/>.</summary>
     internal bool IsServing { get; private set; }
 
-    /// <summary>Since <see cref="Start"/>.</summary>
+    /// <summary>The time since <see cref="Start"/>.</summary>
     internal TimeSpan Serving => TimeSpan.FromMicroseconds(HostClock.MonotonicMicros - _startedMicros);
 
-    /// <summary>The process is about to end.</summary>
+    /// <summary>Whether shutdown has begun.</summary>
     internal bool IsStopping { get; private set; }
 
     private MemoryLimits MemoryLimits => new(_live.Now, ProcessLimits.MemoryBytes);
 
-    /// <summary>Opens the logs, as many at once as memory allows. What that appends is durable on return.</summary>
+    /// <summary>
+    /// Opens the shards' logs, as many in parallel as memory allows. Records that recovery appends are durable when it
+    /// returns.
+    /// </summary>
     /// <exception cref="OperationCanceledException">A change of the shard count was canceled.</exception>
     internal void Recover(Func<bool> isCanceled)
     {
@@ -210,7 +218,8 @@ internal sealed class NodeHost : IDisposable
         _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);
         _control.Dial(_dialers);
         _timer = new HostTimer("ticks", _parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);
-        // A tick waits for each shard, and a long turn is exactly when garbage has to be collected.
+        // The memory governor has its own timer, because a tick waits for each shard, and garbage must be collected
+        // precisely when a shard is busy for a long time.
         _memoryTimer = new HostTimer("memory", _parts.Node.Options.TickIntervalMs, _governor!.Look, slow: null, _fate);
         _startedMicros = HostClock.MonotonicMicros;
         IsServing = true;
@@ -218,7 +227,10 @@ internal sealed class NodeHost : IDisposable
         LogFixedSettings();
     }
 
-    /// <summary>A node that is found elsewhere than the cluster map says has that changed by itself.</summary>
+    /// <summary>
+    /// Logs if this node's addresses differ from those in the cluster map. The control plane updates the map
+    /// automatically.
+    /// </summary>
     private void LogAddressChange()
     {
         NodeInfo self = _parts.Node.Identity.Self;
@@ -233,10 +245,14 @@ internal sealed class NodeHost : IDisposable
     private static string Place(NodeInfo node) =>
         $"{node.PeerAddress} (clients {new HostAndPort(node.Host, node.RespPort)}, HTTP {node.HttpPort})";
 
-    /// <summary>What counts of the settings that a cluster or a data directory has of its own.</summary>
+    /// <summary>
+    /// The effective values of the settings that are stored in the cluster map or the data directory.
+    /// </summary>
     internal Dictionary<Setting, object> FixedSettings => Hosting.FixedSettings.Counting(_home.Identity, View.Map, View.Self);
 
-    /// <summary>Once, as soon as the node is a member of a cluster.</summary>
+    /// <summary>
+    /// Warns about configured values that stored values override. Runs once, as soon as the node is a cluster member.
+    /// </summary>
     private void LogFixedSettings()
     {
         if (_toldFixedSettings || View.Map?.NodeOf(View.Self) is null)
@@ -282,14 +298,14 @@ internal sealed class NodeHost : IDisposable
     }
 
     /// <summary>
-    /// Before <see cref="StopCleanly"/>: peers are told to give this node nothing more to coordinate, and what they have given it is answered. A peer that
-    /// asked and got no answer could tell its client only that the outcome is not known.
+    /// Asks the peers to stop forwarding requests to this node, and finishes those already forwarded. Call it before
+    /// <see cref="StopCleanly"/>, because a peer that gets no answer can only report an unknown outcome to its client.
     /// </summary>
-    /// <returns>False when it took too long.</returns>
+    /// <returns>False if the timeout expired.</returns>
     internal async Task<bool> Drain(TimeSpan patience)
     {
         const int pollMs = 10;
-        const int quietPolls = 3; // what a peer sent before it knew may still come
+        const int quietPolls = 3; // Requests that a peer sent before it learned of the shutdown may still arrive.
         IsStopping = true;
         _control.BeginStopping();
         long deadline = HostClock.MonotonicMicros + (long)patience.TotalMicroseconds;
@@ -301,13 +317,13 @@ internal sealed class NodeHost : IDisposable
         }
         foreach (ShardHost shard in _shards)
             await shard.WhenOpen(pollMs, deadline);
-        await Task.Delay(pollMs); // replies that waited for the log are on their way
+        await Task.Delay(pollMs); // Allow time to send the replies that were waiting for the log.
         return true;
     }
 
     private bool IsDrained() => _parts.Node.Control.PeersKnowOfStop && _shards.Sum(static shard => shard.ForwardedUnderWay) == 0;
 
-    /// <summary>Leaves the cluster's links and makes every log durable with the mark of a clean stop.</summary>
+    /// <summary>Closes the peer links, and syncs every log with a clean-shutdown marker.</summary>
     internal async Task StopCleanly()
     {
         IsServing = false;
@@ -316,7 +332,7 @@ internal sealed class NodeHost : IDisposable
         if (_dialers is not null)
             await _dialers.WhenStopped();
 
-        // The last link ends on an event loop, which must not run what follows: it waits for the disk.
+        // The last link closes on an event loop. Leave that thread, because the following code waits for the disk.
         await Task.Yield();
         _timer?.Dispose();
         _timer = null;
@@ -324,7 +340,9 @@ internal sealed class NodeHost : IDisposable
             shard.StopCleanly();
     }
 
-    /// <summary>Figures of storage, at most a second old: asking takes each shard's lock.</summary>
+    /// <summary>
+    /// Returns the storage statistics. They are cached for a second, because gathering them takes each shard's lock.
+    /// </summary>
     internal StorageTotals Totals()
     {
         const long freshMicros = 1_000_000;
@@ -376,7 +394,10 @@ internal sealed class NodeHost : IDisposable
             + "one has failed, and it will fetch its data from the other replicas."
         : "Use another --data directory, or the Torc version that created this one.";
 
-    /// <summary>A full disk loses no map and no vote: the node waits for room, and goes on by the map that it has.</summary>
+    /// <summary>
+    /// Saves a cluster map or vote, retrying while the disk is full. The node keeps using its current map until the
+    /// save succeeds.
+    /// </summary>
     private void Save(Action save)
     {
         const int pauseMs = 1_000;

@@ -11,8 +11,9 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Hosting;
 
 /// <summary>
-/// Where a node keeps what makes it this node: its data directory, or with <c>storage = memory</c> nothing at all. A node
-/// in memory is born anew at every start, so that the cluster knows that it lost everything.
+/// Stores a node's identity, cluster map and votes in its data directory. The identity includes the node's
+/// <i>birth</i>, a random ID chosen when the directory is created. With <c>storage = memory</c> nothing is stored, so
+/// the node gets a new birth at every start, which shows the cluster that it has lost its data.
 /// </summary>
 internal sealed class NodeStorage : IDisposable
 {
@@ -29,7 +30,8 @@ internal sealed class NodeStorage : IDisposable
         var wish = new DataDirectoryOptions(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
         if (settings.Get(SettingTable.Storage) == StorageChoice.Log)
         {
-            KeyRing keys = KeySource.Read(settings); // first: without them not even a directory is made
+            // Read the keys first, so that no directory is created if they are unavailable.
+            KeyRing keys = KeySource.Read(settings);
             _directory = DataDirectory.Open(settings.Get(SettingTable.Data), wish, _random);
             _directory.UseKeys(keys);
         }
@@ -42,10 +44,10 @@ internal sealed class NodeStorage : IDisposable
         NodeId = FindId(Map, Identity.Birth, settings, Name);
     }
 
-    /// <summary>The directory's path, or a word for people when there is none.</summary>
+    /// <summary>The directory's path for use in messages, or "memory" if there is none.</summary>
     internal string Name => _directory?.Path ?? "memory";
 
-    /// <summary>Of the directory; null without one.</summary>
+    /// <summary>The path of the data directory, or null if there is none.</summary>
     internal string? DataPath => _directory?.Path;
 
     internal DataDirectory? Directory => _directory;
@@ -57,13 +59,16 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>The map of the last run, or null.</summary>
     internal ClusterMap? Map { get; }
 
-    /// <summary>By birth in the map of the last run; without one, the place among the first nodes; none before the node has joined.</summary>
+    /// <summary>
+    /// The node's ID, found by its birth in the saved cluster map. Without a map, it is the node's index in
+    /// <c>--first-nodes</c>, or <see cref="NodeInfo.NoId"/> if the node has yet to join.
+    /// </summary>
     internal ushort NodeId { get; }
 
     /// <summary>The last vote of an earlier run, or null.</summary>
     internal AcceptorState? Vote { get; }
 
-    /// <summary>Nothing was ever kept here.</summary>
+    /// <summary>Whether no earlier run has stored anything here.</summary>
     internal bool IsNew => _directory?.IsNew ?? true;
 
     /// <summary>Locks and checks the directory; changes nothing in it.</summary>
@@ -73,7 +78,7 @@ internal sealed class NodeStorage : IDisposable
         return new NodeStorage(settings);
     }
 
-    /// <summary>Makes this start's incarnation durable. Before it nothing may be stamped.</summary>
+    /// <summary>Persists this run's incarnation number. Call it before the node issues any timestamp.</summary>
     internal void BeginStart()
     {
         if (_directory is null)
@@ -92,16 +97,23 @@ internal sealed class NodeStorage : IDisposable
             _directory.SaveMap(bytes.Written);
     }
 
-    /// <summary>A node in memory has nothing to save: its next start has another birth, under which it has promised nothing.</summary>
+    /// <summary>
+    /// Persists a consensus vote. An in-memory node need not, because it restarts with a new birth, which is not bound
+    /// by earlier votes.
+    /// </summary>
     internal void SaveVote(AcceptorState vote) => _directory?.SaveVote(vote);
 
-    /// <summary>Maps and votes can be saved on a full disk.</summary>
+    /// <summary>
+    /// Whether disk space is reserved, so that maps and votes can be saved even when the disk is full.
+    /// </summary>
     internal bool HasReserve => _directory?.HasReserve ?? true;
 
-    /// <summary>Takes space for that, as far as there is some.</summary>
+    /// <summary>Reserves disk space for maps and votes, as far as space is available.</summary>
     internal void TakeReserve() => _directory?.TakeReserve();
 
-    /// <summary>The disk of one shard's log. A shard in memory gets one too, and leaves it alone.</summary>
+    /// <summary>
+    /// Returns the disk for one shard's log. An in-memory shard gets a placeholder, which it never uses.
+    /// </summary>
     internal IDisk ShardDisk(int shard)
     {
         if (_directory is not null)
@@ -131,7 +143,7 @@ internal sealed class NodeStorage : IDisposable
             if (removed.Birth == birth)
                 return removed.Id;
         }
-        // The map of a wiped node lists it under its old birth until the others took it in again.
+        // The map lists a wiped node under its old birth until the cluster readmits it.
         return map.Nodes.FirstOrDefault(node => node.PeerAddress == settings.PeerAddress.ToString())?.Id ?? throw new DataDirectoryException(
             $"{path}: this node lost its data and has not been readmitted to its cluster yet. The cluster recognizes "
                 + $"it by its peer address, and no member has the address {settings.PeerAddress}. Nothing was changed. "

@@ -14,11 +14,14 @@ using Torc.Server.Platform.Runtime;
 namespace Torc.Server.Hosting;
 
 /// <summary>
-/// Serves connections with peers, dialled or accepted: greets and authenticates, then hands each frame to the shards and the
-/// control plane and the broker that it has messages for. Of accepted connections that have not shown yet who they are only some are kept; one more is closed at once.
+/// Serves incoming and outgoing peer connections. After the handshake and authentication, it passes each frame to the
+/// shards, control plane or broker that its messages address. The number of unauthenticated incoming connections is
+/// limited, and any beyond the limit are closed immediately. A <i>guest</i> is a peer that is not a cluster member, and
+/// may send only control messages.
 /// </summary>
 internal sealed class PeerListener(
-    TorcNode node, PeerLinks links, ControlHost control, BrokerHost broker, ShardHost[] shards, LinkSecrets secrets, int strangersMax, ILogger log, CancellationToken stopping)
+    TorcNode node, PeerLinks links, ControlHost control, BrokerHost broker, ShardHost[] shards, LinkSecrets secrets,
+    int strangersMax, ILogger log, CancellationToken stopping)
 {
     private readonly RefusalLog _refusals = new();
     private readonly CrossedLinks _crossed = new(peer => links.Of(peer) is not null);
@@ -29,20 +32,24 @@ internal sealed class PeerListener(
 
     internal CausalClock? Clock { get; init; }
 
-    /// <summary>A connection that a peer opened.</summary>
+    /// <summary>Serves a connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)
     {
         string reason = await Serve(connection, null, dialled: false);
         log.PeerConnectionEnded(connection.RemoteEndPoint?.ToString() ?? "", reason);
     }
 
-    /// <summary>A connection that this node opened, to a node or, with null, to whoever answers.</summary>
+    /// <summary>
+    /// Serves a connection that this node opened. The expected node ID is null if any node may answer.
+    /// </summary>
     internal Task<string> OnDialled(ConnectionContext connection, ushort? expected) => Serve(connection, expected, dialled: true);
 
     /// <summary>Serves a connection until it ends; returns why it did.</summary>
     /// <param name="connection">An open connection.</param>
-    /// <param name="expected">The node that was dialled, or null when that is not known or the peer dialled.</param>
-    /// <param name="dialled">Whether this node did.</param>
+    /// <param name="expected">
+    /// The ID of the dialed node, or null if it is unknown or the connection is incoming.
+    /// </param>
+    /// <param name="dialled">Whether this node opened the connection.</param>
     private async Task<string> Serve(ConnectionContext connection, ushort? expected, bool dialled)
     {
         PeerGreeting greeting;
@@ -50,7 +57,7 @@ internal sealed class PeerListener(
         LinkHandshake? handshake = null;
         string address = dialled ? connection.RemoteEndPoint?.ToString() ?? "" : "";
         int stranger = dialled ? 0 : 1;
-        ushort? opening = null; // in _crossed, until there is a link or none
+        ushort? opening = null; // The peer registered in _crossed until the link opens or fails.
         bool isOpen = false;
         try
         {
@@ -60,7 +67,11 @@ internal sealed class PeerListener(
             LinkPolicy policy = node.Control.Policy;
             PeerGreeting own = node.Greet(policy, Environment.ProcessId, nonce);
             IReadOnlyList<ClusterSecret> known = secrets.For(address);
-            handshake = new LinkHandshake(own, known.Count > 0 ? known[0] : null, expected, policy, dialsAnyone: dialled && expected is null) { AlsoAccepted = [.. known.Skip(1)] };
+            handshake = new LinkHandshake(
+                own, known.Count > 0 ? known[0] : null, expected, policy, dialsAnyone: dialled && expected is null)
+            {
+                AlsoAccepted = [.. known.Skip(1)]
+            };
             if (expected is { } peer && !_crossed.TryGreet(own.Node, peer))
                 return "the peer opened a connection at the same time";
             opening = expected;
@@ -99,7 +110,7 @@ internal sealed class PeerListener(
         {
             Clock = isGuest ? null : Clock,
         };
-        Task<string> serving = links.Serve(link, OnFrame); // it has its place when this returns
+        Task<string> serving = links.Serve(link, OnFrame); // Registers the link before it returns.
         if (opening is { } opened)
             _crossed.End(opened, dialled);
         string reason = await serving;
@@ -118,11 +129,17 @@ internal sealed class PeerListener(
         }
     }
 
-    /// <summary>With links on demand, both sides often dial at once, and send frames on the first link.</summary>
+    /// <summary>
+    /// Whether a greeting may predate the link that is already open. With links on demand, both sides often dial at
+    /// once, and send frames on the first link that opens.
+    /// </summary>
     private bool IsLate(PeerGreeting peer) =>
         node.View.UsesLinksOnDemand && links.Of(peer.Node)?.MayHaveOvertaken(peer, HostClock.MonotonicMicros) == true;
 
-    /// <summary>Accepted connections share one rate limit per reason, so that strangers cannot flood the log.</summary>
+    /// <summary>
+    /// Logs a refused handshake. Incoming connections share one rate limit per reason, so that unauthenticated hosts
+    /// cannot flood the log.
+    /// </summary>
     private void LogRefusal(ConnectionContext connection, bool dialled, string reason)
     {
         string address = connection.RemoteEndPoint?.ToString() ?? "unknown";

@@ -20,7 +20,7 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Hosting;
 
-/// <summary>What commands such as INFO, CLIENT and CONFIG learn of the real process.</summary>
+/// <summary>Gives commands such as INFO, CLIENT and CONFIG access to the server process.</summary>
 internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort, ClientRegistry clients, Func<StorageTotals> storage)
     : INodeHost, IServiceHost
 {
@@ -33,7 +33,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     private long _usedBytesAtStart;
     private long _usedBytesMax;
 
-    /// <summary>Set once the node is made, which needs these surroundings first.</summary>
+    /// <summary>Set after the node is created, because the node's constructor needs this object.</summary>
     internal NodeMetrics? Metrics { get; set; }
 
     public IReadOnlyList<LinkDescription> PeerLinks => Links?.Describe() ?? [];
@@ -80,7 +80,8 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             ClientTraffic traffic = clients.TrafficSinceReset;
             (long Input, long Output) peers = Links?.Traffic ?? default;
             return new TrafficDescription(
-                traffic.Received, traffic.Rejected, clients.Count, settings.Now.Get(SettingTable.MaxClients), traffic.Commands, traffic.InputBytes, traffic.OutputBytes,
+                traffic.Received, traffic.Rejected, clients.Count, settings.Now.Get(SettingTable.MaxClients),
+                traffic.Commands, traffic.InputBytes, traffic.OutputBytes,
                 [.. (Metrics?.Commands ?? []).Where(static command => command.Calls + command.Rejected > 0)
                     .Select(static command => new CommandStatistics(command.Name, command.Calls, command.Micros, command.Rejected, command.Failed))])
             {
@@ -94,14 +95,18 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         }
     }
 
-    /// <summary>To be called about once a second, from one thread: what INFO says of the last second, and of the most memory ever used.</summary>
+    /// <summary>
+    /// Updates the instantaneous rates and the peak memory use that INFO reports. Call it about once a second, from one
+    /// thread.
+    /// </summary>
     internal void Look()
     {
         ClientTraffic traffic = clients.Traffic;
         (long Input, long Output) peers = Links?.Traffic ?? default;
         _rates.Look(HostClock.MonotonicMicros, traffic.Commands, traffic.InputBytes, traffic.OutputBytes, peers.Input, peers.Output);
         StorageTotals totals = storage();
-        long asked = GC.GetTotalMemory(forceFullCollection: false) + totals.Sum(static shard => shard.ResidentBytes) + totals.Sum(static shard => shard.DirectoryBytes);
+        long asked = GC.GetTotalMemory(forceFullCollection: false)
+            + totals.Sum(static shard => shard.ResidentBytes) + totals.Sum(static shard => shard.DirectoryBytes);
         long used = Math.Min(asked, Environment.WorkingSet);
         Interlocked.CompareExchange(ref _usedBytesAtStart, used, 0);
         Interlocked.Exchange(ref _usedBytesMax, Math.Max(Interlocked.Read(ref _usedBytesMax), used));
@@ -112,7 +117,11 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         const string name = "MemTotal:";
         const long bytesPerKilobyte = 1_024;
         string? line = File.ReadLines("/proc/meminfo").FirstOrDefault(static line => line.StartsWith(name, StringComparison.Ordinal));
-        return line is null ? 0 : long.Parse(line[name.Length..].Replace("kB", "", StringComparison.Ordinal).Trim(), CultureInfo.InvariantCulture) * bytesPerKilobyte;
+        return line is null
+            ? 0
+            : long.Parse(
+                line[name.Length..].Replace("kB", "", StringComparison.Ordinal).Trim(),
+                CultureInfo.InvariantCulture) * bytesPerKilobyte;
     }
 
     public StorageDescription Storage
@@ -120,7 +129,8 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         get
         {
             StorageTotals totals = storage();
-            // With files, a limit that the user has not set must not appear as maxmemory, because it refuses nothing.
+            // With disk storage, an automatic memory limit is not reported as maxmemory, because it never rejects
+            // writes.
             bool showsLimit = settings.Now.Get(SettingTable.Storage) != StorageChoice.Log
                 || settings.Now.Get(CacheSettings.MaxMemory) > 0;
             return new StorageDescription(
@@ -149,7 +159,10 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     public IReadOnlyList<byte[]> Passwords => settings.Now.Passwords;
 
-    /// <summary>What cannot be changed can be set to what is shown: programs make sure of it so.</summary>
+    /// <summary>
+    /// Applies CONFIG SET, and returns an error message or null. Setting an immutable parameter to its current value
+    /// succeeds, because applications do that to ensure the value.
+    /// </summary>
     public string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes)
     {
         string? twice = wishes.CountBy(static wish => wish.Key, StringComparer.OrdinalIgnoreCase).FirstOrDefault(static counted => counted.Value > 1).Key;
@@ -174,27 +187,29 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     public string? RewriteConfiguration() => settings.Rewrite();
 
-    /// <summary>Set by the process when it can be asked.</summary>
+    /// <summary>Requests a shutdown, with a reason. Set by the server process during startup.</summary>
     internal Action<string>? StopRequested { get; set; }
 
     public void Stop(string why) => StopRequested?.Invoke(why);
 
-    /// <summary>Set once the node is made, which needs these surroundings first.</summary>
+    /// <summary>
+    /// Like the following properties, this is set after the node is created, because the node's constructor needs this
+    /// object.
+    /// </summary>
     internal ControlHost? Control { get; set; }
 
-    /// <summary>The same.</summary>
     internal PeerLinks? Links { get; set; }
 
-    /// <summary>The same.</summary>
     internal Func<ClusterView>? View { get; set; }
 
-    /// <summary>The same.</summary>
+    /// <summary>
+    /// Returns the effective values of the settings that are stored in the cluster map or the data directory.
+    /// </summary>
     internal Func<Dictionary<Setting, object>>? FixedSettings { get; set; }
 
-    /// <summary>The same.</summary>
     public ISqlRunner? Sql { get; internal set; }
 
-    /// <summary>The same; null without a place for backups.</summary>
+    /// <summary>Null if no backup destination is configured.</summary>
     public IBackupDispatcher? Backups { get; internal set; }
 
     public long RequestChange(OperatorRequest wish) => Control!.Ask(wish);

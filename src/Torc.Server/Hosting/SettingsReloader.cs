@@ -5,7 +5,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Hosting;
 
-/// <summary>Reads the settings again on SIGHUP, which never ends the node, and tells the log what becomes of them.</summary>
+/// <summary>
+/// Reloads the settings on SIGHUP, instead of letting the signal terminate the node, and logs setting changes and
+/// warnings.
+/// </summary>
 internal sealed class SettingsReloader : IDisposable
 {
     private readonly LiveSettings _live;
@@ -20,7 +23,10 @@ internal sealed class SettingsReloader : IDisposable
         _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp);
     }
 
-    /// <summary>What was wrong with them, and which secrets the first version read otherwise: that once, and not to a node that never ran one.</summary>
+    /// <summary>
+    /// Logs the settings' warnings at startup. Also warns about secrets that Torc's first version parsed differently,
+    /// but only once, and not for a new data directory.
+    /// </summary>
     internal void TellStart(NodeStorage home)
     {
         SettingValues settings = _live.Now;

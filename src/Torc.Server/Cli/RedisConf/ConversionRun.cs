@@ -64,7 +64,9 @@ internal static class ConversionRun
     private static IEnumerable<Finding> WithStatus(ConfConversion conversion, DirectiveStatus status) =>
         conversion.Findings.Where(finding => finding.Outcome.Status == status);
 
-    /// <summary>Always one line, so that text from the source cannot end a comment and become a setting.</summary>
+    /// <summary>
+    /// Formats a finding as a single line, so that text from the source cannot end a comment and become a setting.
+    /// </summary>
     private static string Describe(Finding finding) =>
         string.Concat($"{finding.Subject} -> {finding.Outcome.Explanation}".ReplaceLineEndings(" ")
             .Select(static letter => char.IsControl(letter) ? '?' : letter));

@@ -28,7 +28,7 @@ internal sealed class RedisConfFile
     /// <summary>The value that is in effect, in lower case.</summary>
     internal string? ValueOf(string name) => Last(name)?.Value.ToLowerInvariant();
 
-    /// <summary>Redis changes to its dir, so relative paths start there.</summary>
+    /// <summary>Resolves a path against the <c>dir</c> directive, which sets Redis's working directory.</summary>
     internal string Resolve(string path) => path.Length == 0 ? "" : Path.Combine(Last("dir")?.Value ?? "", path);
 
     private void Read(string path)
@@ -50,7 +50,7 @@ internal sealed class RedisConfFile
         _open.Remove(Path.GetFullPath(path));
     }
 
-    /// <summary>Returns the problem, or null.</summary>
+    /// <summary>Reads the files that match an include pattern. Returns an error message, or null on success.</summary>
     private string? Include(string pattern)
     {
         try

@@ -6,38 +6,48 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <param name="Kind"><c>backup</c> or <c>moment</c>.</param>
-/// <param name="Name">Its id, or its time.</param>
+/// <summary>The backup or point in time that was selected for a restore.</summary>
+/// <param name="Kind">The option that selects it: <c>backup</c>, or <c>moment</c> for a point in time.</param>
+/// <param name="Name">The backup's ID, or the formatted time.</param>
 internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, string Kind, string Name)
 {
-    /// <summary>False: it was taken for being the newest.</summary>
+    /// <summary>True if the user specified this backup, false if it was selected as the newest.</summary>
     internal bool IsNamed { get; init; }
 
-    /// <summary>What is newer, and why it was not taken; empty when nothing is.</summary>
+    /// <summary>Describes a newer backup that was skipped, and why. Empty if there is none.</summary>
     internal string PassedOver { get; init; } = "";
 
-    /// <summary>The options that choose it for good.</summary>
+    /// <summary>The command-line options that select exactly this backup, even after newer ones are taken.</summary>
     internal string Options => $"--cluster {Folder.Cluster} --{Kind} {Name}";
 }
 
-/// <summary>Which backup or moment of a place is asked for.</summary>
-/// <param name="Cluster">Null: the only one that has it.</param>
-/// <param name="Backup">Null: the newest complete one, unless a moment is asked for.</param>
-/// <param name="MomentMs"><see cref="long.MaxValue"/>: the latest.</param>
+/// <summary>Specifies which backup or point in time the user wants from a backup destination.</summary>
+/// <param name="Cluster">The cluster's ID, or null to use the only cluster that has a match.</param>
+/// <param name="Backup">
+/// The backup's ID. If both this and the time are null, the newest complete backup is used.
+/// </param>
+/// <param name="MomentMs">
+/// The point in time in Unix milliseconds, or <see cref="long.MaxValue"/> for the latest.
+/// </param>
 internal sealed record BackupChoice(string? Cluster, string? Backup, long? MomentMs)
 {
     internal const string Latest = "latest";
 
-    /// <summary>Numbers below it are seconds, or a mistake.</summary>
+    /// <summary>Smaller timestamps are rejected, because they are probably in seconds or mistyped.</summary>
     private const long MomentMsMin = 1_000_000_000_000;
 
-    private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd HH:mmK", "yyyyMMdd'T'HHmmss.FFFK"];
+    private static readonly string[] TimeFormats =
+    [
+        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd HH:mmK",
+        "yyyyMMdd'T'HHmmss.FFFK"
+    ];
 
     internal static BackupChoice Of(string? cluster, string? backup, string? moment) => backup is not null && moment is not null
         ? throw new SettingException("--backup and --moment cannot be used together.")
         : new BackupChoice(cluster, backup, moment is null ? null : MomentOf(moment));
 
-    internal static string TextOf(long wallMs) => DateTimeOffset.FromUnixTimeMilliseconds(wallMs).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    internal static string TextOf(long wallMs) => DateTimeOffset.FromUnixTimeMilliseconds(wallMs)
+        .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     internal async Task<ChosenBackup> Find(IBackupDestination place, CancellationToken cancelled)
     {
@@ -47,7 +57,8 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
                 $"{place.Address} has no backups of cluster {Cluster}. "
                     + (clusters.Length == 0 ? "It has no backups at all" : $"It has: {string.Join(", ", clusters)}"));
         (List<ChosenBackup> found, List<string> instead) = ([], []);
-        foreach (BackupFolder folder in clusters.Where(cluster => Cluster is null || cluster == Cluster).Select(cluster => new BackupFolder(place, cluster, cancelled)))
+        foreach (BackupFolder folder in clusters.Where(cluster => Cluster is null || cluster == Cluster)
+            .Select(cluster => new BackupFolder(place, cluster, cancelled)))
         {
             if (await (MomentMs is null ? FindBackup(folder, instead) : FindMoment(folder, instead)) is { } chosen)
                 found.Add(chosen);
@@ -65,12 +76,16 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
         };
     }
 
-    /// <summary>A time without a zone is refused: the hour that it is off by would be lost in silence.</summary>
+    /// <summary>
+    /// Parses the value of <c>--moment</c>. The time zone is required, because a wrong guess could silently drop hours
+    /// of writes.
+    /// </summary>
     private static long MomentOf(string text)
     {
         if (text == Latest)
             return long.MaxValue;
-        if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long ms) && ms >= MomentMsMin && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+        if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long ms)
+            && ms >= MomentMsMin && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
             return ms;
         bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
         return hasZone && DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
@@ -80,8 +95,8 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
                     + $"2026-12-26T07:00+01:00, Unix milliseconds, or {Latest}.");
     }
 
-    /// <param name="folder">Of one cluster.</param>
-    /// <param name="instead">Gets what it has, when that is not what is asked for.</param>
+    /// <param name="folder">The folder with one cluster's backups.</param>
+    /// <param name="instead">If nothing matches, receives a description of the newest available backup.</param>
     private async Task<ChosenBackup?> FindBackup(BackupFolder folder, List<string> instead)
     {
         List<Manifest> manifests = await folder.Manifests(static problem => Console.Error.WriteLine($"torc: warning: {problem}"));
@@ -118,7 +133,9 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
                 return new ChosenBackup(folder, point, "moment", TextOf(moment)) { IsNamed = MomentMs == moment, PassedOver = newer };
         }
         if (periods.Length > 0)
-            instead.Add($"The archive of cluster {folder.Cluster} begins after {TextOf(periods.Min(static period => period.FromMs))} and ends at {TextOf(periods.Max(static period => period.ToMs))}; it may have gaps");
+            instead.Add($"The archive of cluster {folder.Cluster} begins after "
+                + $"{TextOf(periods.Min(static period => period.FromMs))} and ends at "
+                + $"{TextOf(periods.Max(static period => period.ToMs))}; it may have gaps");
         return null;
     }
 }

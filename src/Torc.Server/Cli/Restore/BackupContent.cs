@@ -8,7 +8,10 @@ using Torc.Storage;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>A backup, or a moment, that was fetched and opened: what its cluster held, and what is wrong with it.</summary>
+/// <summary>
+/// A backup or point in time that has been downloaded and opened. It provides the saved cluster's data, and reports any
+/// damage.
+/// </summary>
 internal sealed class BackupContent : IDisposable
 {
     private readonly List<StagedSegments> _staged = [];
@@ -23,10 +26,15 @@ internal sealed class BackupContent : IDisposable
 
     internal SavedCluster Cluster { get; private set; }
 
-    /// <summary>The logs of <see cref="Cluster"/> end at one causal time, and cover every partition.</summary>
+    /// <summary>
+    /// Whether the logs of <see cref="Cluster"/> form a consistent cut: they all end at the same causal time, and
+    /// together cover every partition.
+    /// </summary>
     internal bool HasCommonCut { get; private set; }
 
-    /// <summary>One line for each node that is absent, each damaged log, and each lost value. Reading may find more.</summary>
+    /// <summary>
+    /// One message for each absent node, damaged log and lost value. The list can grow as more values are read.
+    /// </summary>
     internal IReadOnlyList<string> Problems =>
     [
         .. _point.Absent,
@@ -35,27 +43,34 @@ internal sealed class BackupContent : IDisposable
             $"no replica has all chunks of the last value of {KeyText.Of(lost.Key)} in database {lost.Keyspace}"),
     ];
 
-    /// <summary>Partitions that may lack acknowledged writes. A copy in a damaged log counts for nothing here, although what can be read of it is used.</summary>
+    /// <summary>
+    /// The partitions that may lack acknowledged writes. A replica in a damaged log does not count as coverage,
+    /// although its readable records are still restored.
+    /// </summary>
     internal IReadOnlyList<int> Uncovered =>
         _point.UncoveredIf((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
 
-    /// <summary>It is complete only if nodes that did not record their hint deliveries made none then.</summary>
+    /// <summary>
+    /// Whether the backup is complete only under an assumption: that nodes too old to record their hinted handoffs were
+    /// not delivering hints during the backup.
+    /// </summary>
     internal bool DependsOnUnrecordedHints => Uncovered.Count == 0 && _point.UncoveredIf((node, shard) =>
         IsDamaged(node, shard) ? shard.AsDamaged()
         : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue }).Count > 0;
 
-    /// <summary>Every acknowledged write is in it, as far as it was read.</summary>
+    /// <summary>Whether the backup contains every acknowledged write, judging by the data read so far.</summary>
     internal bool Suffices => Uncovered.Count == 0 && Cluster.LostValues == 0;
 
     /// <summary>Fetches every log, and verifies each of its records.</summary>
-    /// <param name="folder">Of the cluster.</param>
-    /// <param name="point">In it.</param>
-    /// <param name="keys">Of all nodes.</param>
+    /// <param name="folder">The folder with the cluster's backups.</param>
+    /// <param name="point">The backup or point in time to open.</param>
+    /// <param name="keys">The encryption keys of all nodes.</param>
     internal static async Task<BackupContent> Open(
         BackupFolder folder, RestorePoint point, KeyRing keys, WorkDirectory work)
     {
         StoredSegment[] segments = [.. point.Nodes.SelectMany(static node => node.Segments)];
-        if (segments.Select(static segment => StoredName.Parse(segment.Name)).FirstOrDefault(name => name.IsEncrypted && keys.Find(name.KeyId) is null) is { KeyId: { } lacking })
+        if (segments.Select(static segment => StoredName.Parse(segment.Name))
+            .FirstOrDefault(name => name.IsEncrypted && keys.Find(name.KeyId) is null) is { KeyId: { } lacking })
             throw new DataDirectoryException($"the backup is encrypted with key {lacking}, {keys.WhyMissing()}");
         long bytes = segments.Sum(static segment => (long)segment.Bytes);
         var content = new BackupContent(point);
@@ -102,7 +117,9 @@ internal sealed class BackupContent : IDisposable
         }
     }
 
-    /// <summary>Leaves out the nodes that missed the cut, unless acknowledged writes could be lost that way.</summary>
+    /// <summary>
+    /// Excludes the nodes whose logs do not end at the common cut, unless that could lose acknowledged writes.
+    /// </summary>
     private void UseCommonCut()
     {
         RestorePoint intact = _point.Revised((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
@@ -118,5 +135,6 @@ internal sealed class BackupContent : IDisposable
     private static string Describe(IReadOnlyList<Damage> damages) =>
         (damages[0].File.Length == 0 ? "" : $"{damages[0].File} at {damages[0].Offset}: ") + damages[0].What.TrimEnd('.');
 
-    private bool IsDamaged(NodeSnapshot node, ShardSnapshot shard) => _logs.Exists(log => log.Shard.Node == node.Id && log.Shard.Shard == shard.Index && log.Damages.Count > 0);
+    private bool IsDamaged(NodeSnapshot node, ShardSnapshot shard) =>
+        _logs.Exists(log => log.Shard.Node == node.Id && log.Shard.Shard == shard.Index && log.Damages.Count > 0);
 }

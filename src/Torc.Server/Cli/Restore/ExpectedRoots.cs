@@ -6,8 +6,10 @@ using Torc.Core.Maps;
 namespace Torc.Server.Cli.Restore;
 
 /// <summary>
-/// The roots that a backup gives for each keyspace and partition of the target. Keys go on expiring, so replicas are asked for those that last beyond a <i>horizon</i>,
-/// which is not known while the backup is read. It is one of the times 1, 2, 4… seconds after the beginning, and the keys between two of these are added up apart.
+/// The content checksums (roots) that each database and partition of the target should have after a restore.
+/// Keys keep expiring, so verification covers only the keys that outlive a future time, the <i>horizon</i>. The horizon
+/// is not yet known while the backup is read. It is therefore restricted to 1, 2, 4… seconds after the start, and a
+/// separate checksum is kept for the keys that expire in each of those intervals.
 /// </summary>
 internal sealed class ExpectedRoots(int partitions, long beginMs, int level = ClusterLevel.Newest)
 {
@@ -28,14 +30,16 @@ internal sealed class ExpectedRoots(int partitions, long beginMs, int level = Cl
         All += root;
     }
 
-    /// <summary>The first horizon that is not before a time.</summary>
+    /// <summary>Returns the first horizon at or after the given time.</summary>
     internal long HorizonFrom(long wallMs)
     {
         Int128 horizonMs = beginMs + ((Int128)FirstStepMs * BitOperations.RoundUpToPowerOf2((ulong)Math.Max(((wallMs - beginMs - 1) / FirstStepMs) + 1, 1)));
         return long.CreateSaturating(horizonMs);
     }
 
-    /// <summary>Of the keys that last beyond a horizon.</summary>
+    /// <summary>Returns the checksum of the partition's keys that outlive the horizon.</summary>
     internal ContentRoot Of(byte keyspace, int partition, long horizonMs) =>
-        (_byHorizon.GetValueOrDefault((keyspace, partition)) ?? []).Where(roots => roots.Key > horizonMs).Aggregate(default(ContentRoot), static (sum, roots) => sum + roots.Value);
+        (_byHorizon.GetValueOrDefault((keyspace, partition)) ?? [])
+            .Where(roots => roots.Key > horizonMs)
+            .Aggregate(default(ContentRoot), static (sum, roots) => sum + roots.Value);
 }

@@ -7,7 +7,10 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>Sends keys in batches: the cluster works on one while the next is read. A write gives its key all of a value, so one whose outcome is not known is sent again.</summary>
+/// <summary>
+/// Sends restored keys in batches, so that the cluster processes one batch while the next is read. Each write replaces
+/// the entire value, so it is safe to resend if its outcome is unknown.
+/// </summary>
 internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelled) : IDisposable
 {
     private const int BatchKeysMax = 512, BatchBytesMax = 4 << 20;
@@ -30,10 +33,10 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         bool isLong = _nextBytes > 2 * BatchBytesMax;
         SendNext();
         if (isLong)
-            AwaitSent(); // so that one long value at a time is in memory
+            AwaitSent(); // Keep only one large value in memory at a time.
     }
 
-    /// <summary>All that was added is acknowledged when it returns.</summary>
+    /// <summary>Sends the remaining keys, and waits until all writes are acknowledged.</summary>
     internal void Drain()
     {
         SendNext();
@@ -98,7 +101,10 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         _output.Clear();
     }
 
-    /// <summary>Leaves those that failed for a reason that may pass, and gives one such error.</summary>
+    /// <summary>
+    /// Reads the replies to the batch in flight, and keeps the keys that failed with a transient error for a retry.
+    /// Returns the last such error, or null if all writes succeeded.
+    /// </summary>
     private string? ReadReplies()
     {
         (List<(byte, SavedValue)> failed, string? error) = ([], null);

@@ -12,23 +12,26 @@ internal enum RestoreMode
     /// <summary>The cluster is compared with the backup, and nothing is written.</summary>
     Check,
 
-    /// <summary>The backup is read, and no cluster is asked.</summary>
+    /// <summary>The backup is checked for damage, without contacting a cluster.</summary>
     Verify,
 }
 
-/// <summary>What <c>torc restore</c> is to do with a backup.</summary>
+/// <summary>The options of <c>torc restore</c>.</summary>
 internal sealed record RestoreOptions
 {
     internal RestoreMode Mode { get; init; }
 
-    /// <summary>The only keyspace, and its number in the target; null: all, with what a cluster has beside keys.</summary>
+    /// <summary>
+    /// The single database to restore, and its number in the target. Null restores all databases, along with indexes,
+    /// scripts and other definitions.
+    /// </summary>
     internal (byte From, byte Into)? Keyspace { get; init; }
 
     internal bool Replaces { get; init; }
 
     internal bool WithUsers { get; init; }
 
-    /// <summary>Also when acknowledged writes may be lacking.</summary>
+    /// <summary>Whether to proceed even if the backup may lack acknowledged writes.</summary>
     internal bool AcceptsLoss { get; init; }
 
     internal bool IsWhole => Keyspace is null;
@@ -37,9 +40,9 @@ internal sealed record RestoreOptions
         Keyspace is { } only ? [only] : [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => ((byte)id, (byte)id))];
 }
 
-/// <summary>A restore does not begin, or does not go on. The message is for the operator.</summary>
+/// <summary>Thrown when a restore cannot start or continue. The message is shown to the operator.</summary>
 internal sealed class RestoreException(string message) : Exception(message)
 {
-    /// <summary>The work was cut short, and running the command again continues it.</summary>
+    /// <summary>Whether the restore was interrupted, so that running the command again resumes it.</summary>
     internal bool IsResumable { get; init; }
 }

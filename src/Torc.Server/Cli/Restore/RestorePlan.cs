@@ -8,7 +8,10 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>What is wanted of a backup that is open: all of a restore that does not depend on the target.</summary>
+/// <summary>
+/// Selects the data to restore from an opened backup. This is the part of a restore that does not depend on the target
+/// cluster.
+/// </summary>
 internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, BackupContent content)
 {
     private const string MadeUpFor = "The other replicas make up for that.";
@@ -27,7 +30,7 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     internal ClusterMap Map => content.Cluster.Map;
 
-    /// <summary>The options that ask for the same keys in the same places.</summary>
+    /// <summary>The command-line options that select the same backup and the same databases.</summary>
     internal string Options =>
         chosen.Options + (wish.Keyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
 
@@ -37,7 +40,8 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
     /// </summary>
     internal string NotedOptions => Options.Replace(" --db ", " --keyspace ", StringComparison.Ordinal);
 
-    internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} ({RestoreText.Shape(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
+    internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} "
+        + $"({RestoreText.Shape(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
 
     internal IReadOnlyList<Definition> Indexes => wish.IsWhole ? _definitions.Indexes : [];
 
@@ -57,12 +61,15 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     internal string LevelsOf(int keyspace) => Map.Keyspaces[keyspace].DescribeDefaults();
 
-    /// <summary>The keys of one partition of the backup, each with the keyspace that is to have it.</summary>
+    /// <summary>Returns the keys in one partition of the backup, each with its target database.</summary>
     internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
         wish.Keyspaces.SelectMany(keyspace =>
             ValuesOf(keyspace.From, partition).Select(value => (keyspace.Into, value)));
 
-    /// <summary>Tells why this may not be the backup that is wanted. A schedule goes on during a restore, so the newest may have a half of another: that one has to be named.</summary>
+    /// <summary>
+    /// Prints the reasons why this may not be the backup that the user wants. Scheduled backups continue during a
+    /// restore, so the newest may contain a partial restore. The user must select such a backup by name.
+    /// </summary>
     internal void TellDoubts()
     {
         if (chosen.PassedOver.Length > 0)
@@ -83,7 +90,10 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         Console.Out.WriteLine($"Note that {doubt}: {options}.");
     }
 
-    /// <summary>Tells what is wrong with the backup and was not told yet. True: it has every acknowledged write all the same.</summary>
+    /// <summary>
+    /// Prints the backup's problems that have not been reported yet. Returns true if the backup nevertheless contains
+    /// every acknowledged write.
+    /// </summary>
     internal bool TellProblems()
     {
         string[] news = [.. content.Problems.Where(_told.Add)];
@@ -98,7 +108,10 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         return content.Suffices;
     }
 
-    /// <summary>Reads every value, and checks it as a node would. True: nothing is lacking, not even what other replicas make up for.</summary>
+    /// <summary>
+    /// Reads every value, and validates it as a node would. Returns true only if there is no damage at all, not even
+    /// damage that other replicas compensate for.
+    /// </summary>
     internal bool Verify(CancellationToken cancelled)
     {
         Console.Out.WriteLine($"Reading {Source}.");
@@ -125,7 +138,10 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         return isSound;
     }
 
-    /// <summary>A backup of a single node needs no causal time, because it cuts all shards at one instant.</summary>
+    /// <summary>
+    /// Warns if the logs were not saved at a consistent point, so that the backup may contain partial transactions. A
+    /// backup of a single node is consistent, because it captures all shards at the same instant.
+    /// </summary>
     private void WarnOfSplitTransactions()
     {
         bool isOneInstant = Map is { Nodes.Count: 1, Level: >= ClusterLevel.AtomicCommits }
@@ -139,7 +155,10 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
             + $"committing at the time, because {reason}.");
     }
 
-    /// <summary>An import cannot resume in a restored cluster, so the restore finishes it.</summary>
+    /// <summary>
+    /// Reads one partition of a database. An unfinished import cannot resume in a restored cluster, so its checkpoint
+    /// is omitted, and the expiry times that it had postponed are restored.
+    /// </summary>
     private IEnumerable<SavedValue> ValuesOf(byte database, int partition)
     {
         IEnumerable<SavedValue> values =

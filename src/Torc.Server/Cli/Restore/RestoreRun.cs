@@ -1,9 +1,12 @@
-// One restore into a cluster: look, show the plan, empty, define, write, prove.
+// Runs one restore: inspects the target cluster, prints the plan, deletes existing data if requested, creates indexes
+// and scripts, writes the keys, and verifies the replicas.
 //
-// From when the target is empty until the proof has ended, the cluster keeps a note (TORC.RESTORE NOTE): the options that name the backup, and how many of its
-// partitions are written. The same restore finds it there and goes on, from whichever machine it is run. Every step may be made twice.
+// From the time the target is empty until verification ends, the cluster stores a progress note (TORC.RESTORE NOTE)
+// with the options that identify the backup and the number of partitions written. Running the same restore again, from
+// any machine, resumes from that note. Every step is idempotent.
 //
-// Indexes come before the keys, because one that skips its first scan would else have none. Users come last, because they may take away the rights of who restores.
+// Indexes are created before the keys, because an index that skips its initial scan would otherwise stay empty. Users
+// are restored last, because that may revoke the permissions of the user who runs the restore.
 
 using System.Text;
 using Spectre.Console;
@@ -29,16 +32,25 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private byte[][] _indexesThere = [];
     private int _librariesThere;
 
-    private int[] OtherLevels => _wish.IsWhole ? [.. Enumerable.Range(0, plan.Map.Keyspaces.Count).Where(keyspace => plan.LevelsOf(keyspace) != target.LevelsOf(keyspace))] : [];
+    /// <summary>The databases whose default consistency levels differ between the backup and the target.</summary>
+    private int[] OtherLevels => _wish.IsWhole
+        ? [.. Enumerable.Range(0, plan.Map.Keyspaces.Count)
+            .Where(keyspace => plan.LevelsOf(keyspace) != target.LevelsOf(keyspace))]
+        : [];
 
-    /// <summary>Keys keep their policy, into whichever keyspace they come.</summary>
+    /// <summary>
+    /// The target databases whose conflict policy must change, because keys keep their policy even when they are
+    /// restored into another database.
+    /// </summary>
     private (byte Into, string Policy)[] OtherPolicies =>
     [
         .. _wish.Keyspaces.Select(keyspace => (keyspace.Into, Policy: KeyspacePolicies.NameOf(plan.Map.Keyspaces[keyspace.From].Policy)))
             .Where(keyspace => keyspace.Policy != target.PolicyOf(keyspace.Into)),
     ];
 
-    /// <summary>Databases whose default levels a change to or from active-active resets.</summary>
+    /// <summary>
+    /// The databases whose default consistency levels are reset by a policy change to or from active-active.
+    /// </summary>
     private int[] ResetLevels =>
     [
         .. from change in OtherPolicies
@@ -50,7 +62,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private string Cluster => $"the cluster at {target.Address} ({RestoreText.Shape(target.Nodes, target.Partitions, target.Copies)})";
 
-    /// <returns>False: what the operator was told is a failure.</returns>
+    /// <returns>False on a failure, which has already been reported to the operator.</returns>
     internal async Task<bool> Run()
     {
         if (!target.Limits.Pages)
@@ -135,7 +147,9 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                     + "Use --user with a user who has these permissions");
     }
 
-    /// <summary>Before anything is deleted every value is read: one may turn out to be lost, or too long.</summary>
+    /// <summary>
+    /// Reads every value before anything is deleted, because a value may turn out to be lost or too large.
+    /// </summary>
     private void Rehearse()
     {
         ValueLimits limits = target.Limits;
@@ -146,7 +160,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             {
                 cancelled.ThrowIfCancellationRequested();
                 if (!SavedCluster.HasEnded(value, target.NowMs) && limits.WhyRefused(value) is { } why)
-                    throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, of {ByteSize.Format(value.Length)}: {why}. Nothing was changed");
+                    throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, "
+                        + $"of {ByteSize.Format(value.Length)}: {why}. Nothing was changed");
             }
         }
     }
@@ -165,14 +180,21 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         _librariesThere = target.Call(cancelled, "FUNCTION", "LIST").Items.Count;
     }
 
-    /// <summary>Null: nothing that this restore would meet.</summary>
+    /// <summary>
+    /// Describes the target's data that conflicts with this restore, or returns null if there is none.
+    /// </summary>
     private string? Held() => Listed((_keysThere.Values.Sum(), "key", null), (_indexesThere.Length, "index", "indexes"),
         (_librariesThere, "function library", "function libraries"), (_feeds.Existing.Length, "feed", null));
 
     private static string? Listed(params (long Count, string One, string? Several)[] things) =>
-        things.Where(static thing => thing.Count > 0).Select(static thing => RestoreText.Of(thing.Count, thing.One, thing.Several)).ToArray() is [_, ..] named ? string.Join(", ", named) : null;
+        things.Where(static thing => thing.Count > 0)
+            .Select(static thing => RestoreText.Of(thing.Count, thing.One, thing.Several))
+            .ToArray() is [_, ..] named ? string.Join(", ", named) : null;
 
-    /// <summary>Of which restore the cluster has a note; and if it is this one, which is to go on, how many partitions are written.</summary>
+    /// <summary>
+    /// Reads the progress note. Returns the options of the interrupted restore and, if this run resumes it, the number
+    /// of partitions already written.
+    /// </summary>
     private (string Options, int? Written) ReadNote()
     {
         if (target.Call(cancelled, "TORC.RESTORE", "NOTE").Text.Split('|') is not [string options, string count] || !int.TryParse(count, out int written))
@@ -212,7 +234,10 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 + $"It resumes after {written} of {RestoreText.Of(plan.Map.PartitionCount, "partition")}.");
     }
 
-    /// <summary>Names the order bulk only if it replaces another, because earlier releases refuse it.</summary>
+    /// <summary>
+    /// Returns the arguments that set a database's defaults. <c>PIPELINE-ORDER bulk</c> is included only if the target
+    /// has another pipeline order, because earlier releases reject that argument.
+    /// </summary>
     private string[] DefaultsOf(int keyspace)
     {
         string[] wanted = plan.LevelsOf(keyspace).Split(' ');
@@ -260,7 +285,10 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         }
     }
 
-    /// <summary>A flush covers every row and hint that is there, and what is written afterwards gets a version above it.</summary>
+    /// <summary>
+    /// Deletes the target's data. The flush also invalidates pending hints, and later writes get versions above the
+    /// flush watermark.
+    /// </summary>
     private void Empty()
     {
         target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
@@ -302,7 +330,9 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         }
     }
 
-    /// <summary>Reads all partitions, for their roots, and writes those from one on.</summary>
+    /// <summary>
+    /// Reads all partitions to compute their checksums, and writes the partitions starting at <paramref name="from"/>.
+    /// </summary>
     private void WriteKeys(int from)
     {
         (int partitions, long bytes, long expired, long notedMicros) = (plan.Map.PartitionCount, 0, 0, HostClock.MonotonicMicros);

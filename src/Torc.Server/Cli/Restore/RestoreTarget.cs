@@ -9,10 +9,13 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>The cluster that is restored into, through one of its nodes. A refusal is a <see cref="RefusedException"/>, a node that is gone an <see cref="IOException"/>.</summary>
+/// <summary>
+/// A connection to one node of the cluster being restored into. An error reply throws <see cref="RefusedException"/>,
+/// and a lost connection throws <see cref="IOException"/>.
+/// </summary>
 internal sealed class RestoreTarget : IDisposable
 {
-    /// <summary>More than a node lets a replica take for a root.</summary>
+    /// <summary>The reply timeout. It is longer than a node waits for a replica's content checksum.</summary>
     private const int ReplyLimitMs = ((6 * 60) + 1) * 60_000;
 
     private const int AttemptsMax = 30, PauseMs = 1_000;
@@ -61,27 +64,29 @@ internal sealed class RestoreTarget : IDisposable
 
     internal int Copies => Figure("copies");
 
-    /// <summary>That key and value of a TORC.LOAD may have together.</summary>
+    /// <summary>The maximum combined size of the key and value in a TORC.LOAD command.</summary>
     internal int ArgumentBytes => Figure("argument-bytes");
 
     internal int Level => Figure("level");
 
-    /// <summary>The change feeds as of the start. Earlier releases do not report any.</summary>
+    /// <summary>The cluster's change feeds when the restore started. Earlier releases do not report any.</summary>
     internal IEnumerable<(string Name, long Database)> Feeds =>
         (_facts["feeds"]?.Items ?? []).Chunk(2).Select(static pair => (pair[0].Text, pair[1].Integer));
 
     internal ValueLimits Limits => field ??= ValueLimits.Of(_facts);
 
-    /// <summary>By the node's clock, which decides what has expired.</summary>
+    /// <summary>The current time on the node's clock, which determines which keys have expired.</summary>
     internal long NowMs => _facts["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
 
-    /// <summary>As TORC.CLUSTER KEYSPACE takes them.</summary>
+    /// <summary>Returns a database's default consistency levels, as arguments of TORC.CLUSTER KEYSPACE.</summary>
     internal string LevelsOf(int keyspace) => _facts["levels"]!.Items[keyspace].Text;
 
     internal string PolicyOf(int keyspace) => _facts["policies"]!.Items[keyspace].Text;
 
-    /// <summary>Those of some commands that this user may not run on all keys.</summary>
-    internal string[] Denied(IEnumerable<string> commands) => [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items.Select(static command => command.Text)];
+    /// <summary>Returns the subset of the commands that the user is not allowed to run on all keys.</summary>
+    internal string[] Denied(IEnumerable<string> commands) =>
+        [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items
+        .Select(static command => command.Text)];
 
     /// <summary>Waits a while for every partition to have a majority of its replicas up.</summary>
     internal void RequireQuorums(CancellationToken cancelled)
@@ -97,7 +102,10 @@ internal sealed class RestoreTarget : IDisposable
         }
     }
 
-    /// <summary>A policy change needs every node, which a restore has to know before it deletes anything.</summary>
+    /// <summary>
+    /// Throws if any node is down. Changing a conflict policy requires every node, so this is checked before anything
+    /// is deleted.
+    /// </summary>
     internal void RequireAllNodes()
     {
         if (Figure("level") < ClusterLevel.KeyspaceFences)
@@ -109,7 +117,10 @@ internal sealed class RestoreTarget : IDisposable
         }
     }
 
-    /// <summary>Writes wait for every replica, so that none falls behind, until one of them does not answer.</summary>
+    /// <summary>
+    /// Sets the write consistency level to ALL, so that no replica falls behind. The first transient error lowers it to
+    /// QUORUM.
+    /// </summary>
     internal void BeginWrites()
     {
         Node.Call("TORC.CONSISTENCY", "WRITE", "ALL");
@@ -118,7 +129,7 @@ internal sealed class RestoreTarget : IDisposable
 
     internal RespValue Call(CancellationToken cancelled, params string[] words) => Call([.. words.Select(Encoding.UTF8.GetBytes)], cancelled);
 
-    /// <summary>A command that may run twice.</summary>
+    /// <summary>Runs an idempotent command, and retries it after transient errors.</summary>
     internal RespValue Call(byte[][] words, CancellationToken cancelled)
     {
         using var command = new ByteWriter();
@@ -135,7 +146,9 @@ internal sealed class RestoreTarget : IDisposable
         }
     }
 
-    /// <summary>Runs commands that may run twice. Only the errors that cannot pass are returned.</summary>
+    /// <summary>
+    /// Runs idempotent commands, and retries them after transient errors. Permanent errors are returned as replies.
+    /// </summary>
     internal RespValue[] Call(CommandBatch batch, CancellationToken cancelled)
     {
         for (int attempt = 1; ; attempt++)
@@ -151,7 +164,10 @@ internal sealed class RestoreTarget : IDisposable
 
     internal static bool MayPass(string error) => Passing.Contains(error.Split(' ')[0]);
 
-    /// <summary>Waits for the cluster to get over an error, or throws it. No reply may be outstanding.</summary>
+    /// <summary>
+    /// Prepares for a retry by lowering the write level or by pausing. Throws if the error is permanent or the attempts
+    /// are used up. No reply may be outstanding.
+    /// </summary>
     internal void PrepareRetry(string error, int attempt, CancellationToken cancelled)
     {
         if (!MayPass(error) || attempt >= AttemptsMax)

@@ -5,22 +5,31 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>Has every replica of every partition work out its roots from its own copy, and compares them with those of the backup.</summary>
+/// <summary>
+/// Verifies a restore. Every replica of every partition computes content checksums (roots) of its own data, which are
+/// compared with those of the backup.
+/// </summary>
 internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expected, IReadOnlyList<byte> keyspaces, CancellationToken cancelled)
 {
     private const int PartitionsAtOnceMax = 8, ShownMax = 8;
 
-    /// <summary>A replica that is behind catches up by itself. So many rounds in a row may bring nothing.</summary>
+    /// <summary>
+    /// A lagging replica catches up by itself, so the comparison repeats until this many consecutive rounds have made
+    /// no progress.
+    /// </summary>
     private const int IdleRoundsMax = 3, PauseMs = 500;
 
     private readonly SortedDictionary<int, List<string>> _differences = [];
     private ContentRoot _proved;
     private long _copies;
 
-    /// <summary>By which the horizon lies ahead: no key that is compared may expire while a replica reads.</summary>
+    /// <summary>
+    /// Only keys that outlive a future time, the horizon, are compared, so that none expires while a replica is
+    /// reading. This is the minimum time until the horizon.
+    /// </summary>
     private long _marginMs = 2_000;
 
-    /// <summary>Tells the outcome. True: all replicas hold what the backup gives.</summary>
+    /// <summary>Runs the comparison and prints the result. Returns true if all replicas match the backup.</summary>
     internal bool Run()
     {
         int[] open = [.. Enumerable.Range(0, target.Partitions)];

@@ -19,7 +19,7 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
     private string _problem = "the backup lists no data for it";
     private int _intactEnd, _writtenEnd;
 
-    /// <summary>Returns where intact data is lacking, and why.</summary>
+    /// <summary>Downloads the segment. Returns the offset and cause of each gap in the intact data.</summary>
     internal async Task<List<(int Offset, string Problem)>> Run(Action<long> onCopied)
     {
         var pieces = new Queue<SegmentChunk>(segment.Pieces.Where(piece => piece.Offset < segment.Bytes));
@@ -45,7 +45,10 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
 
     private int EndOf(SegmentChunk piece) => Math.Min(piece.End, segment.Bytes);
 
-    /// <summary>A piece that earlier ones cover is fetched later, and only if one of those is damaged.</summary>
+    /// <summary>
+    /// Starts downloading the next pieces. A piece whose range is covered by earlier pieces is fetched only if one of
+    /// them turns out to be damaged.
+    /// </summary>
     private List<(SegmentChunk, Task<Fetched>?)> StartBatch(Queue<SegmentChunk> pieces)
     {
         var batch = new List<(SegmentChunk, Task<Fetched>?)>();
@@ -114,7 +117,7 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
         EraseUpTo(offset);
     }
 
-    /// <summary>Bytes of an earlier run that no checksum vouches for must not be read as records.</summary>
+    /// <summary>Zeroes unverified bytes left by an earlier run, so that they are not read as records.</summary>
     private void EraseUpTo(int offset)
     {
         long bytes = Math.Min(offset, _bytesOfEarlierRun) - _writtenEnd;

@@ -15,17 +15,17 @@ internal sealed class StagedSegments(WorkDirectory directory, string node, Shard
     private readonly SortedDictionary<string, (SafeFileHandle File, int Bytes)> _files = new(StringComparer.Ordinal);
     private readonly List<Damage> _missing = [];
 
-    /// <summary>Where pieces are missing or damaged.</summary>
+    /// <summary>The locations of missing or damaged pieces of the segments.</summary>
     internal IReadOnlyList<Damage> Missing =>
         [.. _missing.OrderBy(static damage => damage.File, StringComparer.Ordinal)
             .ThenBy(static damage => damage.Offset)];
 
-    /// <summary>The keys of its files in the work directory.</summary>
+    /// <summary>The identifiers of the segment files in the work directory.</summary>
     internal IEnumerable<string> Keys => shard.Segments.Select(KeyOf);
 
     public long FreeBytes => 0;
 
-    /// <param name="folder">Of the cluster.</param>
+    /// <param name="folder">The folder with the cluster's backups.</param>
     /// <param name="onCopied">Called with the number of bytes copied, from any thread.</param>
     internal Task Copy(BackupFolder folder, Action<long> onCopied)
     {

@@ -4,24 +4,29 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Cli.Restore;
 
-/// <summary>How long a value may be in the cluster that is restored into.</summary>
-/// <param name="RecordBytes">Of key and value in one record.</param>
-/// <param name="PartedBytes">Of a value in parts.</param>
-/// <param name="CommandBytes">Of all arguments of a command.</param>
+/// <summary>The target cluster's limits on the size of a value.</summary>
+/// <param name="RecordBytes">The maximum combined size of the key and value in one log record.</param>
+/// <param name="PartedBytes">The maximum size of a chunked value.</param>
+/// <param name="CommandBytes">The maximum combined size of a command's arguments.</param>
 internal sealed record ValueLimits(int RecordBytes, int PartedBytes, int CommandBytes)
 {
-    /// <summary>What a record, or a command, has beside key and value, at most.</summary>
+    /// <summary>An upper bound on the bytes that a record or command needs in addition to the key and value.</summary>
     private const int HeadBytes = 512;
 
-    /// <summary>A piece has a kilobyte or more, and a command counts a few bytes for each.</summary>
+    /// <summary>
+    /// Bounds a command's per-argument overhead as a fraction of its size. A large value is sent as arguments of at
+    /// least a kilobyte, each of which adds a few bytes.
+    /// </summary>
     private const int OverheadOneIn = 128;
 
     private const string SegmentSetting = "segment-bytes";
 
-    /// <summary>A longer collection in one piece would cost the node that receives it too much memory.</summary>
+    /// <summary>
+    /// Larger collections are sent as trees of pages, because one blob would use too much memory on the receiving node.
+    /// </summary>
     private const int FlatBytesMax = 16 << 20;
 
-    /// <summary>The cluster can page collections, which then have no size limit.</summary>
+    /// <summary>Whether the cluster supports paged collections, which have no size limit.</summary>
     internal bool Pages { get; init; }
 
     /// <param name="facts">The reply to TORC.RESTORE TARGET.</param>
@@ -35,11 +40,13 @@ internal sealed record ValueLimits(int RecordBytes, int PartedBytes, int Command
         int Figure(string name) => (int)(facts[name]?.Integer ?? 0);
     }
 
-    /// <summary>Whether a value is for <see cref="PagedUpload"/> instead of <see cref="LoadCommand"/>.</summary>
+    /// <summary>Whether a value is sent with <see cref="PagedUpload"/> instead of <see cref="LoadCommand"/>.</summary>
     internal bool IsSentAsTrees(SavedValue value) => Pages && (value.Trees is not null
         || (value.Length > Math.Min(FlatBytesMax, PartedBytes) && ValueTrees.Supports(value.Head.Kind, value.Bytes)));
 
-    /// <summary>Null: the cluster takes it. Otherwise the reason, and what to do.</summary>
+    /// <summary>
+    /// Returns why the cluster would reject the value and what to do about it, or null if the value is acceptable.
+    /// </summary>
     internal string? WhyRefused(SavedValue value) => ExceededSetting(value) switch
     {
         _ when value.Trees is not null => Pages ? null

@@ -41,12 +41,12 @@ internal sealed class WorkDirectory : IDisposable
 
     internal string Path { get; }
 
-    /// <summary>An interrupted run has left a download here.</summary>
+    /// <summary>Whether an interrupted run left a download in this directory.</summary>
     internal bool HasEarlierCopy { get; }
 
     private bool HasData => new DirectoryInfo(Path).EnumerateFiles().Any(static file => file.Length > 0);
 
-    /// <param name="parent">Null: TMPDIR, or /var/tmp.</param>
+    /// <param name="parent">The parent directory, or null for <see cref="DefaultParent"/>.</param>
     /// <param name="source">Identifies the runs that may share a copy.</param>
     internal static WorkDirectory Open(string? parent, string source)
     {
@@ -62,7 +62,7 @@ internal sealed class WorkDirectory : IDisposable
             }
             catch (IOException) when (Directory.Exists(path))
             {
-                // Another restore is using it, or somebody else made it.
+                // Another restore is using the directory, or another user created it.
                 return new WorkDirectory($"{path}-{System.IO.Path.GetRandomFileName()}", canBeFoundAgain: false);
             }
         }
@@ -95,7 +95,9 @@ internal sealed class WorkDirectory : IDisposable
         }
     }
 
-    /// <param name="key">Comes from the backup, and so is not used as a file name.</param>
+    /// <param name="key">
+    /// The file's identifier. It comes from the backup and is untrusted, so its hash is used as the file name.
+    /// </param>
     internal SafeFileHandle OpenFile(string key) =>
         File.OpenHandle($"{Path}/{NameOf(key)}", FileMode.OpenOrCreate, FileAccess.ReadWrite);
 

@@ -7,8 +7,8 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Cli.Serve;
 
 /// <summary>
-/// Ends the process at once on a fault that no reply may follow. The C library's <c>_exit</c> is used, not .NET's exit: no
-/// handler runs and no other thread can still send an acknowledgement.
+/// Terminates the process immediately after a fault that makes further replies unsafe. It calls libc's <c>_exit</c>
+/// instead of .NET's exit, so that no exit handler runs and no other thread can still send an acknowledgment.
 /// </summary>
 internal sealed partial class FatalErrorHandler(ILogger log) : IFatalErrorHandler
 {
@@ -16,13 +16,14 @@ internal sealed partial class FatalErrorHandler(ILogger log) : IFatalErrorHandle
 
     public void Fail(Exception error)
     {
-        // Only the first fault is told; what other threads meet after it is its consequence.
+        // Log only the first fault, because later faults on other threads are its consequences.
         if (Interlocked.Exchange(ref _failed, 1) != 0)
         {
             Thread.Sleep(Timeout.Infinite);
             return;
         }
-        DiskFailedException? disk = error as DiskFailedException ?? (error as AggregateException)?.InnerExceptions.OfType<DiskFailedException>().FirstOrDefault();
+        DiskFailedException? disk = error as DiskFailedException
+            ?? (error as AggregateException)?.InnerExceptions.OfType<DiskFailedException>().FirstOrDefault();
         if (disk is not null)
             log.DiskFailed(disk.Message);
         else

@@ -27,21 +27,24 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Cli.Serve;
 
 /// <summary>
-/// The life of <c>torc serve</c>: check everything that can be checked without changing anything, listen, recover, serve,
-/// and on a signal stop cleanly. HTTP answers from the first moment, so that an orchestrator sees a long recovery.
+/// The lifecycle of <c>torc serve</c>: validates the configuration before changing anything, listens, recovers the
+/// data, serves clients, and shuts down cleanly on a signal. HTTP is served before recovery starts, so that an
+/// orchestrator can observe a long recovery.
 /// </summary>
 internal static class ServerProcess
 {
-    /// <summary>Hidden: the node stops when its standard input ends, which it does when the process that started it dies.</summary>
+    /// <summary>
+    /// A hidden option that stops the node when its standard input closes, which happens when the parent process dies.
+    /// </summary>
     internal const string StopWithInputOption = "--stop-with-input";
 
-    /// <summary>How long a stopping node goes on with commands that it has already read.</summary>
+    /// <summary>How long a stopping node may spend finishing the commands that it has already read.</summary>
     private static readonly TimeSpan FinishPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>Peers at one time that have not shown yet who they are.</summary>
+    /// <summary>The maximum number of concurrent peer connections that have not yet authenticated.</summary>
     private const int UnauthenticatedPeersMax = 256;
 
-    /// <summary>How long a connection to the HTTP port may say nothing.</summary>
+    /// <summary>How long a connection to the HTTP port may be idle.</summary>
     private static readonly TimeSpan HttpPatience = TimeSpan.FromSeconds(30);
 
     internal static async Task<int> Run(SettingValues settings, Func<SettingValues> readAgain, bool stopWithInput)
@@ -60,7 +63,9 @@ internal static class ServerProcess
         TlsPolicy firstTls = TlsPolicy.Load(settings);
         using NodeStorage home = NodeStorage.Open(settings);
         using ListeningPorts ports = ListeningPorts.Take(settings);
-        log.Starts(BuildInfo.Version, home.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {home.NodeId}", Environment.ProcessId, home.Name);
+        log.Starts(BuildInfo.Version,
+            home.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {home.NodeId}",
+            Environment.ProcessId, home.Name);
         home.BeginStart();
         watch.TellStart(home);
         if (home.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
@@ -83,10 +88,15 @@ internal static class ServerProcess
         var report = new NodeReport(settings, listener, tls, exposure);
         using var survey = new ClusterStatusCollector(tls.MakeHttpHandler());
         using LoopTransport transport = StartEventLoops(settings, fate, log);
-        using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax), Tls = tls };
+        using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers)
+        {
+            UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax),
+            Tls = tls
+        };
         NodeMonitor monitor = StartMonitoring(host, home, loggers);
         using var users = new UsersHost(host.Parts.Node, live, log);
-        using IDisposable? telemetry = NodeTelemetry.Start(settings, host.Parts.Node.Metrics, monitor.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
+        using IDisposable? telemetry = NodeTelemetry.Start(
+            settings, host.Parts.Node.Metrics, monitor.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
         using BackupHost? backups = BackupHost.Open(host, home.Directory, loggers.CreateLogger("Backups"));
         host.ProcessEnvironment.Backups = backups?.Dispatcher;
         host.ProcessEnvironment.StopRequested = stop.Ask;
@@ -99,7 +109,8 @@ internal static class ServerProcess
 
         await Serve(web, settings, listener, host, report, monitor, backups, stop, log);
 
-        // The last connection ends on an event loop, which must not run what follows: it waits for the loops to stop.
+        // The last connection closes on an event loop. Leave that thread, because the disposals that follow wait for
+        // the loops to stop.
         await Task.Yield();
         return ExitCode.Done;
     }
@@ -142,7 +153,8 @@ internal static class ServerProcess
     {
         await using WebApplication untilTheEnd = web;
         await web.StartAsync();
-        log.Listens(settings.Get(SettingTable.Bind), settings.Get(SettingTable.Port), settings.Get(SettingTable.PeerPort), settings.Get(SettingTable.HttpPort), host.ClusterPort == 0 ? "none" : $"{host.ClusterPort}");
+        log.Listens(settings.Get(SettingTable.Bind), settings.Get(SettingTable.Port), settings.Get(SettingTable.PeerPort),
+            settings.Get(SettingTable.HttpPort), host.ClusterPort == 0 ? "none" : $"{host.ClusterPort}");
         WarnOfSecret(settings, log);
         try
         {
@@ -198,9 +210,11 @@ internal static class ServerProcess
     }
 
     private static WebApplication MakeWeb(
-        ListeningPorts ports, LineLoggerProvider provider, RespListener listener, NodeHost host, SqlRunner sql, ConnectionLimit peers, LoopTransport transport, HttpConnections http, NodeReport report, ClusterStatusCollector survey)
+        ListeningPorts ports, LineLoggerProvider provider, RespListener listener, NodeHost host, SqlRunner sql,
+        ConnectionLimit peers, LoopTransport transport, HttpConnections http, NodeReport report,
+        ClusterStatusCollector survey)
     {
-        // An empty builder: neither environment variables nor files of ASP.NET Core configure a node.
+        // Use an empty builder, so that ASP.NET Core's environment variables and files cannot configure the node.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "torc" });
         Configure(builder.Logging, provider);
         builder.Services.AddRoutingCore();
@@ -266,7 +280,7 @@ internal static class ServerProcess
         }
     }
 
-    /// <summary>Signals are this class's business, not the host's.</summary>
+    /// <summary>Disables ASP.NET Core's signal handling, because <see cref="StopRequest"/> handles signals.</summary>
     private sealed class NoHostLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

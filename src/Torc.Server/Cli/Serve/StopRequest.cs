@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Torc.Server.Cli.Serve;
 
-/// <summary>Completes when the process is asked to stop: by a signal, by SHUTDOWN, or by the end of its standard input when it was started so.</summary>
+/// <summary>
+/// Completes when the process is asked to stop: by a signal, by SHUTDOWN or, with <c>--stop-with-input</c>, by the end
+/// of standard input.
+/// </summary>
 internal sealed class StopRequest : IDisposable
 {
     private readonly TaskCompletionSource<string> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -19,7 +22,7 @@ internal sealed class StopRequest : IDisposable
             new Thread(WatchInput) { IsBackground = true, Name = "input" }.Start();
     }
 
-    /// <summary>Why, in a few words.</summary>
+    /// <summary>Completes with a short description of the reason for stopping.</summary>
     internal Task<string> Requested => _requested.Task;
 
     internal void Ask(string why) => _requested.TrySetResult(why);
@@ -48,7 +51,7 @@ internal sealed class StopRequest : IDisposable
         }
         catch (IOException)
         {
-            // An input that cannot be read any more has ended.
+            // Treat a read error as the end of the input.
         }
         _requested.TrySetResult("the parent process exited or closed its input");
     }

@@ -3,24 +3,31 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>One command as a server documents it.</summary>
-/// <param name="Name">In capitals; a subcommand with its container: <c>CONFIG GET</c>.</param>
-/// <param name="Parts">Its arguments as a usage line has them: <c>key</c>, <c>[EX seconds | PX milliseconds]</c>.</param>
+/// <summary>A server's documentation of one command.</summary>
+/// <param name="Name">The uppercase name. A subcommand includes its parent, as in <c>CONFIG GET</c>.</param>
+/// <param name="Parts">
+/// The arguments in usage syntax, such as <c>key</c> or <c>[EX seconds | PX milliseconds]</c>.
+/// </param>
 internal sealed record CommandDoc(string Name, IReadOnlyList<SyntaxPart> Parts, string Summary, string Since, string Group, string Complexity)
 {
     internal string Usage => string.Join(' ', Parts.Select(static part => part.Text).Prepend(Name));
 }
 
 /// <summary>An argument of a usage line.</summary>
-/// <param name="Text">As it stands there.</param>
-/// <param name="Words">How many words of a command it takes; 0: not always as many.</param>
+/// <param name="Text">The argument's text in the usage line.</param>
+/// <param name="Words">The number of words that the argument consumes, or 0 if that varies.</param>
 internal sealed record SyntaxPart(string Text, int Words)
 {
-    /// <summary>A word that was typed is one of its tokens, so that nothing of it is left to say.</summary>
+    /// <summary>
+    /// Whether a typed word is a token of this optional argument, in which case the hint omits the argument.
+    /// </summary>
     internal bool IsChosenBy(string word) => Text.StartsWith('[') && Text.Split(' ', '[', ']').Contains(word.ToUpperInvariant());
 }
 
-/// <summary>What a server says of its commands (<c>COMMAND DOCS</c>; from old servers, which have none, only their names).</summary>
+/// <summary>
+/// A server's command documentation from <c>COMMAND DOCS</c>. For servers that lack that command, it has only the
+/// command names.
+/// </summary>
 internal sealed class CommandDocs
 {
     private readonly SortedDictionary<string, CommandDoc> _commands = new(StringComparer.OrdinalIgnoreCase);
@@ -29,7 +36,7 @@ internal sealed class CommandDocs
 
     internal IEnumerable<CommandDoc> All => _commands.Values;
 
-    /// <param name="reply">Of COMMAND DOCS: names and maps in turn.</param>
+    /// <param name="reply">The reply to COMMAND DOCS, which alternates command names and maps.</param>
     internal static CommandDocs Read(RespValue reply)
     {
         var docs = new CommandDocs();
@@ -37,7 +44,7 @@ internal sealed class CommandDocs
         return docs;
     }
 
-    /// <param name="reply">Of COMMAND: arrays that begin with a name.</param>
+    /// <param name="reply">The reply to COMMAND: one array per command, starting with its name.</param>
     internal static CommandDocs ReadNames(RespValue reply)
     {
         var docs = new CommandDocs();
@@ -48,18 +55,25 @@ internal sealed class CommandDocs
 
     internal CommandDoc? Find(string name) => _commands.GetValueOrDefault(name);
 
-    /// <summary>The command that the first words of a line name: a container with its subcommand where there is one.</summary>
+    /// <summary>Finds the command named by the first words of a line, preferring a matching subcommand.</summary>
     internal CommandDoc? FindIn(ReadOnlySpan<string> words) =>
         (words.Length > 1 ? Find($"{words[0]} {words[1]}") : null) ?? (words.Length > 0 ? Find(words[0]) : null);
 
-    /// <summary>Names that go on from what was typed: commands, and subcommands once their container is whole.</summary>
+    /// <summary>
+    /// Returns the command names that start with the typed text. Subcommands are offered once their parent's name is
+    /// complete.
+    /// </summary>
     internal IReadOnlyList<string> Completions(string typed)
     {
         bool inContainer = typed.Contains(' ', StringComparison.Ordinal);
-        return [.. _commands.Keys.Where(name => name.StartsWith(typed, StringComparison.OrdinalIgnoreCase) && name.Contains(' ', StringComparison.Ordinal) == inContainer)];
+        return [.. _commands.Keys.Where(name => name.StartsWith(typed, StringComparison.OrdinalIgnoreCase)
+            && name.Contains(' ', StringComparison.Ordinal) == inContainer)];
     }
 
-    /// <summary>What the rest of the line may hold, given its whole words; empty when nothing is known or left.</summary>
+    /// <summary>
+    /// Returns the syntax of the arguments that may follow the words typed so far. Empty if the command is unknown or
+    /// has no more arguments.
+    /// </summary>
     internal string Hint(string[] words)
     {
         if (FindIn(words) is not { } command)
@@ -83,7 +97,8 @@ internal sealed class CommandDocs
         {
             RespValue doc = commands.Items[index + 1];
             string name = commands.Items[index].Text.Replace('|', ' ').ToUpperInvariant();
-            Add(new CommandDoc(name, [.. (doc["arguments"]?.Items ?? []).Select(CommandSyntax.Part)], Text(doc, "summary"), Text(doc, "since"), Text(doc, "group"), Text(doc, "complexity")));
+            Add(new CommandDoc(name, [.. (doc["arguments"]?.Items ?? []).Select(CommandSyntax.Part)],
+                Text(doc, "summary"), Text(doc, "since"), Text(doc, "group"), Text(doc, "complexity")));
             if (doc["subcommands"] is { } subcommands)
                 Add(subcommands);
         }
@@ -94,7 +109,7 @@ internal sealed class CommandDocs
     private static string Text(RespValue doc, string key) => doc[key]?.Text ?? "";
 }
 
-/// <summary>Arguments as <c>COMMAND DOCS</c> describes them, as text of a usage line.</summary>
+/// <summary>Converts the argument descriptions of <c>COMMAND DOCS</c> to usage syntax.</summary>
 internal static class CommandSyntax
 {
     internal static SyntaxPart Part(RespValue argument)

@@ -6,25 +6,39 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>The server answered, and the answer could not be written: a full disk, or nobody who reads it.</summary>
+/// <summary>
+/// Thrown when a reply cannot be written to the output, for example because the disk is full or the pipe is closed.
+/// </summary>
 internal sealed class UnwrittenReplyException(string message) : IOException(message);
 
-/// <summary>Carries out one command at a time and shows what the server says.</summary>
-/// <param name="link">The way to the server.</param>
+/// <summary>Runs one command at a time and prints the server's replies.</summary>
+/// <param name="link">The connection to the server.</param>
 /// <param name="style">How replies are shown.</param>
-/// <param name="output">Takes them.</param>
+/// <param name="output">Receives the formatted replies.</param>
 internal sealed class CommandRunner(ServerLink link, ReplyStyle style, Stream output)
 {
-    /// <summary>Replies that are text for people: lines are shown as lines, as redis-cli does.</summary>
-    private static readonly string[] Reports = ["info", "lolwut", "client list", "client info", "cluster nodes", "cluster info", "memory doctor", "memory malloc-stats", "latency doctor", "latency graph"];
+    /// <summary>
+    /// Commands that reply with human-readable text. As in redis-cli, their line breaks are printed instead of escaped.
+    /// </summary>
+    private static readonly string[] Reports =
+    [
+        "info", "lolwut", "client list", "client info", "cluster nodes", "cluster info", "memory doctor",
+        "memory malloc-stats", "latency doctor", "latency graph"
+    ];
 
-    /// <summary>Commands after whose reply the server goes on to speak.</summary>
+    /// <summary>Commands after which the server keeps sending messages.</summary>
     private static readonly string[] Streams = ["subscribe", "psubscribe", "ssubscribe", "monitor"];
 
-    /// <summary>The last command made the server go on to speak: what ends then is no command that waits for its reply.</summary>
+    /// <summary>
+    /// Whether the last command started a stream of messages, as SUBSCRIBE does. A disconnect in this state does not
+    /// lose a command's reply.
+    /// </summary>
     internal bool IsListening { get; private set; }
 
-    /// <summary>The exit code that the reply stands for. Throws <see cref="NoConnectionException"/>, <see cref="LostReplyException"/> and <see cref="UnwrittenReplyException"/>.</summary>
+    /// <summary>
+    /// Runs a command, prints its reply, and returns the exit code. Throws <see cref="NoConnectionException"/>,
+    /// <see cref="LostReplyException"/> or <see cref="UnwrittenReplyException"/> on an I/O failure.
+    /// </summary>
     internal int Run(CommandBuffer command)
     {
         string name = Word(command, 0);

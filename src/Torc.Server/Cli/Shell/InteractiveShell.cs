@@ -7,7 +7,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>A person at a terminal: lines with history, completion and hints; Ctrl-C ends a command, not the shell; a node that dies is left for another.</summary>
+/// <summary>
+/// The interactive mode of <c>torc cli</c>, with history, completion and hints. Ctrl-C interrupts the command instead
+/// of exiting, and the shell fails over to another node if its node dies.
+/// </summary>
 internal sealed class InteractiveShell
 {
     private static readonly string[] Help =
@@ -58,7 +61,7 @@ internal sealed class InteractiveShell
         }
     }
 
-    /// <summary>False: the line asked to leave.</summary>
+    /// <summary>Handles an entered line. Returns false if the user asked to exit.</summary>
     private bool Enter(string text)
     {
         using var command = new CommandBuffer();
@@ -137,7 +140,10 @@ internal sealed class InteractiveShell
             _link.Others = _facts.Result.Others;
     }
 
-    /// <summary>Tells of another server than before, and asks it what it knows.</summary>
+    /// <summary>
+    /// If the connection has moved to another server, reports the move and fetches that server's commands and peers in
+    /// the background.
+    /// </summary>
     private void Follow()
     {
         if (_known == _link.At)
@@ -149,7 +155,7 @@ internal sealed class InteractiveShell
         _facts = Task.Run(() => ServerInfo.Learn(at, memory));
     }
 
-    /// <summary>Called while a command runs; with a line under way Ctrl-C is a key.</summary>
+    /// <summary>Handles Ctrl-C while a command runs. During line editing, Ctrl-C arrives as a key instead.</summary>
     private void OnInterrupt(PosixSignalContext context)
     {
         context.Cancel = true;
@@ -175,7 +181,9 @@ internal sealed class InteractiveShell
         return [.. Docs.Completions(name).Select(found => lead + (isLower ? found.ToLowerInvariant() : found))];
     }
 
-    /// <summary>Only behind a space: before it the word may still become another command.</summary>
+    /// <summary>
+    /// Returns an argument hint only after a space, because an unfinished word may still become another command.
+    /// </summary>
     private string Hint(string text) => text.EndsWith(' ') ? Docs.Hint(text.Split(' ', StringSplitOptions.RemoveEmptyEntries)) : "";
 
     private void ShowHelp(string[] words)

@@ -5,7 +5,10 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>Commands from standard input, one a line, quoted as redis-cli takes them. An error does not end them; the exit code tells of it.</summary>
+/// <summary>
+/// Runs commands from standard input, one per line, with redis-cli's quoting rules. An error reply sets the exit code,
+/// but does not stop the later commands.
+/// </summary>
 internal static class PipedCommands
 {
     private const int InputBytes = 64 << 10;

@@ -3,13 +3,17 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>Tells the commands whose arguments are nobody's business: they are not kept in the history.</summary>
+/// <summary>Detects commands that may contain credentials, so that they are not saved in the history.</summary>
 internal static class Secrets
 {
     private static readonly string[] Marks = ["auth", "pass", "secret"];
 
-    /// <summary>Of a line whose quotes do not match, so that nobody can say what its words are.</summary>
-    internal static bool MayBeIn(string line) => Marks.Any(mark => line.Contains(mark, StringComparison.OrdinalIgnoreCase)) || line.Contains("acl", StringComparison.OrdinalIgnoreCase);
+    /// <summary>
+    /// A conservative check for a line that cannot be split into arguments, because its quotes are unbalanced.
+    /// </summary>
+    internal static bool MayBeIn(string line) =>
+        Marks.Any(mark => line.Contains(mark, StringComparison.OrdinalIgnoreCase))
+        || line.Contains("acl", StringComparison.OrdinalIgnoreCase);
 
     internal static bool IsIn(CommandBuffer command)
     {

@@ -4,9 +4,12 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>What a shell for people wants to know of its server, learned on a connection beside while the first line is typed.</summary>
-/// <param name="Docs">Its commands.</param>
-/// <param name="Others">Where clients reach the other nodes of its cluster.</param>
+/// <summary>
+/// The server details that the interactive shell needs for completion and failover. They are fetched on a separate
+/// connection while the user types the first line.
+/// </summary>
+/// <param name="Docs">The server's command documentation.</param>
+/// <param name="Others">The client addresses of the other nodes in the cluster.</param>
 internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> Others)
 {
     internal static ServerInfo None { get; } = new(CommandDocs.Empty, []);
@@ -17,7 +20,8 @@ internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> O
         {
             using var link = new ServerLink(at, memory, static _ => { });
             RespValue docs = Ask(link, "COMMAND", "DOCS");
-            return new ServerInfo(docs.IsError ? CommandDocs.ReadNames(Ask(link, "COMMAND")) : CommandDocs.Read(docs), [.. NodesOf(link).Where(node => node != at).Distinct()]);
+            return new ServerInfo(docs.IsError ? CommandDocs.ReadNames(Ask(link, "COMMAND")) : CommandDocs.Read(docs),
+                [.. NodesOf(link).Where(node => node != at).Distinct()]);
         }
         catch (IOException)
         {
@@ -25,14 +29,18 @@ internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> O
         }
     }
 
-    /// <summary>A node of Torc tells where clients reach each; one of an older version, and Redis, where clients of a cluster do.</summary>
+    /// <summary>
+    /// Returns the nodes' client addresses from TORC.CLUSTER STATUS. For Redis and older Torc versions, falls back to
+    /// CLUSTER SLOTS, which lists the cluster-mode addresses.
+    /// </summary>
     private static IEnumerable<HostAndPort> NodesOf(ServerLink link)
     {
         HostAndPort[] nodes = [.. NodePorts.MembersIn(Ask(link, "TORC.CLUSTER", "STATUS"))];
         if (nodes.Length > 0)
             return nodes;
         RespValue slots = Ask(link, "CLUSTER", "SLOTS");
-        return slots.IsError ? [] : slots.Items.SelectMany(static range => range.Items.Skip(2)).Where(static node => node.Items.Count > 1 && node.Items[0].Text.Length > 0)
+        return slots.IsError ? [] : slots.Items.SelectMany(static range => range.Items.Skip(2))
+            .Where(static node => node.Items.Count > 1 && node.Items[0].Text.Length > 0)
             .Select(static node => new HostAndPort(node.Items[0].Text, (int)node.Items[1].Integer));
     }
 

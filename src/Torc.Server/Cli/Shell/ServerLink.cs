@@ -10,28 +10,28 @@ namespace Torc.Server.Cli.Shell;
 /// <summary>No server was reached; nothing was sent.</summary>
 internal sealed class NoConnectionException(string message, Exception? cause = null) : IOException(message, cause);
 
-/// <summary>A command was sent and its reply did not come: nobody here knows whether it was carried out.</summary>
+/// <summary>Thrown when a command was sent but no reply arrived, so it is unknown whether the command ran.</summary>
 internal sealed class LostReplyException(string message) : IOException(message);
 
 /// <summary>
-/// The shell's way to a server: connects when there is something to send, goes to another node of the cluster when its own is gone, and follows
-/// where a cluster sends it. A command that may have been carried out is never sent again.
+/// The shell's connection to a server. It connects on demand, fails over to another node of the cluster, and follows
+/// MOVED and ASK redirects. A command that may have been executed is never resent.
 /// </summary>
-/// <param name="first">The server that was asked for.</param>
-/// <param name="memory">What connections are told first.</param>
-/// <param name="complain">Takes what a server did not like of that, in one line.</param>
+/// <param name="first">The server that the user specified.</param>
+/// <param name="memory">The session state to replay on each new connection.</param>
+/// <param name="complain">Receives the error message if the server rejects a replayed command.</param>
 internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<string> complain) : IDisposable
 {
     private const int RedirectsMax = 5;
     private static readonly RespReplyLimits Limits = new() { BulkBytesMax = int.MaxValue / 2, ReplyBytesMax = long.MaxValue / 2, ValuesMax = int.MaxValue / 4 };
     private volatile RespSocket? _socket;
 
-    /// <summary>Where it is connected, or was last.</summary>
+    /// <summary>The address of the current or most recent connection.</summary>
     internal HostAndPort At { get; private set; } = first;
 
     internal bool IsConnected => _socket is { HasEnded: false };
 
-    /// <summary>Other nodes of the cluster, for the day when this one is gone.</summary>
+    /// <summary>The other nodes of the cluster, which are used for failover.</summary>
     internal IReadOnlyList<HostAndPort> Others { get; set; } = [];
 
     /// <summary>Connects unless it is connected.</summary>
@@ -56,7 +56,9 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         throw problem!;
     }
 
-    /// <summary>Sends a command; its reply. Push messages that come first go to <paramref name="onPush"/>.</summary>
+    /// <summary>
+    /// Sends a command and returns its reply. Push messages that arrive first are passed to <paramref name="onPush"/>.
+    /// </summary>
     internal RespValue Call(CommandBuffer command, Action<RespValue> onPush)
     {
         if (memory.IsInTransaction && !IsConnected)
@@ -75,10 +77,10 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         return reply;
     }
 
-    /// <summary>What the server says next, unasked.</summary>
+    /// <summary>Waits for the next unsolicited message, such as a pub/sub message.</summary>
     internal RespValue Listen() => (_socket ?? throw new LostReplyException("the connection was closed")).Read();
 
-    /// <summary>Ends the connection, from any thread; who waits for a reply on it waits no more.</summary>
+    /// <summary>Closes the connection, which aborts any wait for a reply. May be called from any thread.</summary>
     internal void Close()
     {
         _socket?.Dispose();
@@ -112,7 +114,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
     /// <summary>RESP3 confirms a subscription with a push message.</summary>
     private static bool IsAnswer(RespValue push) => push.Items is [{ } kind, ..] && kind.Text.EndsWith("subscribe", StringComparison.Ordinal);
 
-    /// <summary>Takes a node's Redis address or its HTTP address.</summary>
+    /// <summary>Connects to a node, given either its Redis address or its HTTP address.</summary>
     private void Open(HostAndPort address)
     {
         try
@@ -149,7 +151,9 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         return socket;
     }
 
-    /// <summary>Tells the server what the last one knew; with nothing to tell, a PING shows whether it speaks the protocol.</summary>
+    /// <summary>
+    /// Replays the session's setup commands. If there are none, sends PING to check that the server speaks RESP.
+    /// </summary>
     private void Greet(RespSocket socket)
     {
         bool isTold = false;
@@ -170,14 +174,21 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         ReadGreeting(socket);
     }
 
-    /// <summary>A server that does not take the connection says why in the place of its first reply.</summary>
+    /// <summary>
+    /// Reads a handshake reply. A server whose TLS policy rejects the connection sends the reason as its first reply.
+    /// </summary>
     private static RespValue ReadGreeting(RespSocket socket)
     {
         RespValue reply = socket.Read();
-        return reply.IsError && reply.Text.StartsWith(TlsRejectedException.Word, StringComparison.Ordinal) ? throw new TlsRejectedException(reply.Text.TrimEnd('.')) : reply;
+        return reply.IsError && reply.Text.StartsWith(TlsRejectedException.Word, StringComparison.Ordinal)
+            ? throw new TlsRejectedException(reply.Text.TrimEnd('.'))
+            : reply;
     }
 
-    /// <summary>Goes where <c>MOVED slot host:port</c> or <c>ASK slot host:port</c> leads; the server did not carry the command out.</summary>
+    /// <summary>
+    /// Reconnects to the target of <c>MOVED slot host:port</c> or <c>ASK slot host:port</c>, and returns whether to
+    /// resend the command. Resending is safe, because a redirected command was not executed.
+    /// </summary>
     private bool TryRedirect(RespValue reply)
     {
         if (!reply.IsError || reply.Text.Split(' ') is not [("MOVED" or "ASK") and { } kind, _, { } target])
@@ -185,7 +196,8 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         int colon = target.LastIndexOf(':');
         if (colon < 0 || !int.TryParse(target.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port))
             return false;
-        var address = new HostAndPort(colon == 0 ? At.Host : target[..colon], port); // without a host it is the one that was asked
+        // An empty host means the current host.
+        var address = new HostAndPort(colon == 0 ? At.Host : target[..colon], port);
         Close();
         try
         {

@@ -6,8 +6,9 @@ using Torc.Server.Cli.Client;
 namespace Torc.Server.Cli.Shell;
 
 /// <summary>
-/// What a server keeps for a connection because it was told so: who the client is, the protocol, the database, consistency levels, a transaction. It is
-/// told again on the next connection, so that a shell goes on as it was when its node died.
+/// Tracks the server-side state of the shell's connection: the login, protocol version, database, consistency levels
+/// and whether a transaction is open. The setup commands are replayed on each new connection, so that the shell keeps
+/// its settings after a failover.
 /// </summary>
 internal sealed class SessionState
 {
@@ -30,7 +31,7 @@ internal sealed class SessionState
         };
     }
 
-    /// <summary>The same for another connection beside.</summary>
+    /// <summary>Copies the state for use by a second connection.</summary>
     internal SessionState(SessionState other)
     {
         _told.AddRange(other._told);
@@ -45,13 +46,16 @@ internal sealed class SessionState
 
     internal bool IsInTransaction { get; set; }
 
-    /// <summary>Commands that make a new connection what the last one was, in order; each as it is sent. Without one that is needed nothing may be sent after it.</summary>
+    /// <summary>
+    /// The encoded commands that restore this state on a new connection, in order. If a command marked <c>IsNeeded</c>
+    /// fails, the connection must not be used.
+    /// </summary>
     internal IEnumerable<(byte[] Command, bool IsNeeded)> Told => _told.Select(static told => (told.Command, told.Name == "select"));
 
     /// <summary>A transaction ends with its connection.</summary>
     internal void OnNewConnection() => IsInTransaction = false;
 
-    /// <summary>A command that the server did not refuse.</summary>
+    /// <summary>Updates the state after a command has succeeded.</summary>
     internal void OnDone(CommandBuffer command)
     {
         string name = Encoding.ASCII.GetString(command[0]).ToLowerInvariant();
@@ -65,7 +69,8 @@ internal sealed class SessionState
                 Database = Encoding.ASCII.GetString(command[1]);
                 break;
             case "torc.consistency" when command.Count > 1:
-                Keep(Encoding.Latin1.GetString(Sent(command)), command); // each may name another level: all of them, in order
+                // Each command may set a different level, so keep all distinct commands, in order.
+                Keep(Encoding.Latin1.GetString(Sent(command)), command);
                 break;
             case "reset":
                 _told.Clear();
@@ -97,7 +102,10 @@ internal sealed class SessionState
         Keep(name, bytes.Written.ToArray());
     }
 
-    /// <summary>One of each name, and who the client is before all that only some clients may do.</summary>
+    /// <summary>
+    /// Records a setup command, replacing any with the same name. AUTH goes first, because the others may require
+    /// authentication.
+    /// </summary>
     private void Keep(string name, byte[] command)
     {
         _told.RemoveAll(told => told.Name == name);

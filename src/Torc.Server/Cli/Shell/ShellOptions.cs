@@ -6,15 +6,16 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Shell;
 
-/// <summary>An option of <c>torc cli</c>: the names of redis-cli, so that habits and scripts carry over.</summary>
-/// <param name="Names">The long one first.</param>
-/// <param name="Value">What stands behind it, or null for a switch.</param>
-/// <param name="Meaning">For the help.</param>
-/// <param name="Apply">What it changes.</param>
+/// <summary>An option of <c>torc cli</c>. The names match those of redis-cli, so that existing scripts work.</summary>
+/// <param name="Names">The long name, followed by its aliases.</param>
+/// <param name="Value">The placeholder for the option's value, or null for a flag.</param>
+/// <param name="Meaning">The help text.</param>
+/// <param name="Apply">Returns the options with this option's value applied.</param>
 internal sealed record ShellOption(string[] Names, string? Value, string Meaning, Func<ShellOptions, string, ShellOptions> Apply);
 
 /// <summary>
-/// What <c>torc cli</c> was told. Options end at the first word that is none: from there on everything belongs to the command, whatever it looks like.
+/// The parsed options of <c>torc cli</c>. Parsing stops at the first argument that is not an option. All later
+/// arguments belong to the command, even if they start with a dash.
 /// </summary>
 internal sealed record ShellOptions
 {
@@ -38,7 +39,7 @@ internal sealed record ShellOptions
 
     internal int Port { get; init; } = 6379;
 
-    /// <summary>Null: none was given.</summary>
+    /// <summary>The password, or null if none was given.</summary>
     internal string? Password { get; init; }
 
     internal string? User { get; init; }
@@ -57,12 +58,12 @@ internal sealed record ShellOptions
 
     internal bool IsResp3 { get; init; }
 
-    /// <summary>The last argument of the command is what standard input holds.</summary>
+    /// <summary>Whether the command's last argument is read from standard input.</summary>
     internal bool ReadsLastArgument { get; init; }
 
     internal ReplyStyle Style { get; init; }
 
-    /// <summary>Of <c>torc sql</c>: the file with the statements.</summary>
+    /// <summary>The file of statements to run. Only <c>torc sql</c> uses it.</summary>
     internal string? ScriptPath { get; init; }
 
     internal bool AsksForHelp { get; init; }
@@ -118,14 +119,17 @@ internal sealed record ShellOptions
         new(["--cluster", "-c", "-e", "--no-auth-warning"], null,
             "Accepted for compatibility with redis-cli. Redirections are always followed, and an error reply always "
                 + "sets the exit code.", static (options, _) => options),
-        .. ClientTlsOptions.Options.Select(static tls => new ShellOption([tls.Name], tls.Value, tls.Meaning, (options, value) => options with { Tls = tls.Apply(options.Tls, value) })),
+        .. ClientTlsOptions.Options.Select(static tls => new ShellOption([tls.Name], tls.Value, tls.Meaning,
+            (options, value) => options with { Tls = tls.Apply(options.Tls, value) })),
     ];
 
-    /// <param name="words">What follows <c>torc cli</c>.</param>
+    /// <param name="words">The arguments after <c>torc cli</c>.</param>
     /// <param name="variable">Looks up an environment variable.</param>
     internal static ShellOptions Read(IReadOnlyList<string> words, Func<string, string?> variable) => Read(words, variable, Verb, All);
 
-    /// <summary>For a command of another name, with the options that it has.</summary>
+    /// <summary>
+    /// Parses the arguments of any subcommand, such as <c>torc sql</c>, given the options that it supports.
+    /// </summary>
     internal static ShellOptions Read(IReadOnlyList<string> words, Func<string, string?> variable, string command, IReadOnlyList<ShellOption> offered)
     {
         string help = $"See 'torc {command} --help'.";
@@ -153,12 +157,16 @@ internal sealed record ShellOptions
         return options with { OptionWords = at, Tls = options.Tls.Within(variable) };
     }
 
-    /// <summary>In a node's own surroundings, a container for example, its settings lead to it. Other software sets variables of these names too; what is no port is none of ours.</summary>
+    /// <summary>
+    /// Takes defaults from the environment, so that the shell finds the node when it runs in the node's container. An
+    /// invalid TORC_PORT is ignored, because other software, such as Kubernetes, also sets that variable.
+    /// </summary>
     private static ShellOptions FromEnvironment(Func<string, string?> variable)
     {
         return new ShellOptions
         {
-            Port = int.TryParse(variable(PortVariable), NumberStyles.None, CultureInfo.InvariantCulture, out int port) && port is >= 1 and <= 65535 ? port : new ShellOptions().Port,
+            Port = int.TryParse(variable(PortVariable), NumberStyles.None, CultureInfo.InvariantCulture, out int port)
+                && port is >= 1 and <= 65535 ? port : new ShellOptions().Port,
             Password = EnvironmentPassword.Read(variable),
         };
     }

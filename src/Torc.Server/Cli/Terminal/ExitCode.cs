@@ -1,14 +1,17 @@
 namespace Torc.Server.Cli.Terminal;
 
-/// <summary>What the process says when it ends.</summary>
+/// <summary>The exit codes of the <c>torc</c> executable.</summary>
 public static class ExitCode
 {
     public const int Done = 0;
 
-    /// <summary>Something failed that was no mistake of the caller, or a command that watches was interrupted before its end; a message was printed.</summary>
+    /// <summary>
+    /// The operation failed for a reason other than incorrect usage, or the user interrupted a command that was waiting
+    /// for completion. A message was printed.
+    /// </summary>
     public const int Failed = 1;
 
-    /// <summary>The command line or a setting is wrong; a message names it.</summary>
+    /// <summary>The command line or a setting is invalid. The error message identifies the problem.</summary>
     public const int Usage = 2;
 
     /// <summary>The data directory cannot be used.</summary>
@@ -17,9 +20,12 @@ public static class ExitCode
     /// <summary>A write or a sync failed, and the node stopped.</summary>
     public const int DiskFailed = 4;
 
-    /// <summary>A broken invariant: a bug.</summary>
+    /// <summary>An internal invariant was violated, which indicates a bug.</summary>
     public const int Broken = 5;
 
-    /// <summary>Of torc cli and torc sql: no server was reached, or it was gone before its reply came; a message says which.</summary>
+    /// <summary>
+    /// <c>torc cli</c> or <c>torc sql</c> could not connect, or lost the connection before the reply arrived. The error
+    /// message says which.
+    /// </summary>
     public const int NoConnection = 6;
 }

@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace Torc.Server.Cli.Terminal;
 
 /// <summary>
-/// Ctrl-C on a command that only watches: the first one ends the watching, so that the command can say what goes on without it; a second one ends the
-/// process. Not for all commands alike: a node that serves has a stop of its own.
+/// Handles Ctrl-C and SIGTERM for commands that wait for a cluster operation. The first signal cancels the wait, so
+/// that the command can report that the operation continues. A second signal terminates the process. The handler is not
+/// global, because <c>torc serve</c> has its own shutdown sequence.
 /// </summary>
 internal static class Interruption
 {
@@ -16,7 +17,7 @@ internal static class Interruption
         return await run(stop.Token);
     }
 
-    /// <summary>The first signal asks for an end; a second one ends the process.</summary>
+    /// <summary>Requests cancellation on the first signal, and lets a second signal terminate the process.</summary>
     internal static void EndOnce(PosixSignalContext signal, CancellationTokenSource stop)
     {
         signal.Cancel = !stop.IsCancellationRequested;

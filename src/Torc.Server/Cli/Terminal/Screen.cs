@@ -3,7 +3,10 @@ using Spectre.Console;
 
 namespace Torc.Server.Cli.Terminal;
 
-/// <summary>Output for people: tables that are as wide as they need to be when they do not go to a terminal.</summary>
+/// <summary>
+/// Helpers for human-readable output. When the output is redirected, tables have no colors and are not limited to a
+/// terminal's width.
+/// </summary>
 internal static class Screen
 {
     private const int WidthWithoutTerminal = 200;
@@ -18,7 +21,9 @@ internal static class Screen
         return table;
     }
 
-    /// <summary>With all that stands in it, also where the terminal is narrower: an address that was cut is of no use.</summary>
+    /// <summary>
+    /// Prints a table at full width, even on a narrower terminal, because a truncated address is useless.
+    /// </summary>
     internal static void WriteWhole(Table table)
     {
         int width = Console.Profile.Width;
@@ -29,7 +34,10 @@ internal static class Screen
 
     internal static string Count(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
 
-    /// <summary>What follows the replication factor where each data centre has its own: <c> (dc1:3,dc2:2)</c>.</summary>
+    /// <summary>
+    /// Returns the suffix that breaks the replication factor down by data center, such as <c> (dc1:3,dc2:2)</c>, or an
+    /// empty string if it is a single number.
+    /// </summary>
     internal static string CopiesInEach(string copies) => copies.Contains(':', StringComparison.Ordinal) ? $" ({copies})" : "";
 
     internal static string State(string state) => state switch

@@ -3,19 +3,22 @@ using System.Text;
 namespace Torc.Server.Cli.Terminal;
 
 /// <summary>
-/// How this program is called again: by another process, and by a person in another terminal, who may have started it as <c>torc</c>, by a path, through
-/// <c>dotnet</c>, or out of a checkout.
+/// Determines how to invoke this program again, either as a child process or in a command suggested to the user. The
+/// user may have started it as <c>torc</c>, by its path, through <c>dotnet</c>, or from a source checkout.
 /// </summary>
 internal static class SelfInvocation
 {
     private const string Library = "torc.dll";
 
-    /// <summary>The script at the top of a checkout that runs what was built there.</summary>
+    /// <summary>The script at the root of a source checkout that runs the local build.</summary>
     private const string Launcher = "torc";
 
     private const string CommandLineFile = "/proc/self/cmdline";
 
-    /// <summary>The file to start, and what stands before torc's own arguments: <c>torc</c> itself, or <c>dotnet torc.dll</c>.</summary>
+    /// <summary>
+    /// Returns the executable and the arguments that precede torc's own: either <c>torc</c> alone, or <c>dotnet
+    /// torc.dll</c>.
+    /// </summary>
     internal static (string File, string[] First) Executable()
     {
         string self = Environment.ProcessPath ?? throw new InvalidOperationException("the path of this executable is unknown");
@@ -23,17 +26,21 @@ internal static class SelfInvocation
         return (self, isHost ? [Path.Combine(AppContext.BaseDirectory, Library)] : []);
     }
 
-    /// <summary>What a person types for <c>torc</c>, in the directory in which this one was typed.</summary>
-    internal static string Typed { get; } = Find(AppContext.BaseDirectory, Environment.GetEnvironmentVariable("PWD") ?? Environment.CurrentDirectory, ReadStart());
+    /// <summary>The shell command that runs <c>torc</c> from the user's current directory.</summary>
+    internal static string Typed { get; } = Find(AppContext.BaseDirectory,
+        Environment.GetEnvironmentVariable("PWD") ?? Environment.CurrentDirectory, ReadStart());
 
     /// <param name="programDirectory">Where the program's files are.</param>
-    /// <param name="shellDirectory">Where the person is: <c>dotnet run</c> starts a program in another directory.</param>
+    /// <param name="shellDirectory">
+    /// The user's working directory. Under <c>dotnet run</c>, it differs from that of the process.
+    /// </param>
     /// <param name="start">The command line up to torc's own arguments.</param>
     internal static string Find(string programDirectory, string shellDirectory, IReadOnlyList<string> start)
     {
-        // A checkout's Release build lies in src/Torc.Server/bin/Release/net10.0.
+        // A checkout's Release build is in src/Torc.Server/bin/Release/net10.0.
         string[] parts = programDirectory.TrimEnd('/').Split('/');
-        if (parts is [.. string[] root, "src", "Torc.Server", "bin", "Release", _] && Path.Combine(string.Join('/', root), Launcher) is { } launcher && File.Exists(launcher))
+        if (parts is [.. string[] root, "src", "Torc.Server", "bin", "Release", _]
+            && Path.Combine(string.Join('/', root), Launcher) is { } launcher && File.Exists(launcher))
         {
             string near = Path.GetRelativePath(shellDirectory, launcher);
             return Quoted(near.StartsWith("../..", StringComparison.Ordinal) ? launcher : near.Contains('/', StringComparison.Ordinal) ? near : "./" + near);
@@ -50,7 +57,7 @@ internal static class SelfInvocation
         return all[..Math.Max(0, all.Length - own)];
     }
 
-    /// <summary>As a shell takes it for one word.</summary>
+    /// <summary>Quotes text if necessary, so that a POSIX shell treats it as one word.</summary>
     internal static string Quoted(string word) =>
         word.Length > 0 && word.All(static letter => char.IsLetterOrDigit(letter) || "/._-+=:,@%~".Contains(letter, StringComparison.Ordinal))
             ? word

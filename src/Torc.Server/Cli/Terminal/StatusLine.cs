@@ -16,7 +16,9 @@ internal sealed class StatusLine : IDisposable
     private long _shownMicros = HostClock.MonotonicMicros;
     private string? _phase;
 
-    /// <summary>False at first, so that a short step can show nothing.</summary>
+    /// <summary>
+    /// Whether it is time for an update. False during the first interval, so that a short step prints nothing.
+    /// </summary>
     internal bool IsDue => HostClock.MonotonicMicros - _shownMicros >= IntervalMicros;
 
     internal void Show(string phase, string details)

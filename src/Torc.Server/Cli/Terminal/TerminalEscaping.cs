@@ -2,16 +2,29 @@ using System.Text;
 
 namespace Torc.Server.Cli.Terminal;
 
-/// <summary>Spells out the characters that a terminal would obey: controls, and those that turn the direction of a line.</summary>
+/// <summary>
+/// Escapes the characters that a terminal would interpret: control characters and bidirectional text controls.
+/// </summary>
 internal static class TerminalEscaping
 {
-    internal static string Text(string text) => Spelled(text, static letter => letter switch { '\n' => "\\n", '\r' => "\\r", '\t' => "\\t", <= '\xff' => $"\\x{(int)letter:x2}", _ => Code(letter) });
+    internal static string Text(string text) => Spelled(text, static letter => letter switch
+    {
+        '\n' => "\\n",
+        '\r' => "\\r",
+        '\t' => "\\t",
+        <= '\xff' => $"\\x{(int)letter:x2}",
+        _ => Code(letter)
+    });
 
-    /// <summary>In quotes.</summary>
+    /// <summary>Returns the text as a quoted JSON string.</summary>
     internal static string JsonString(string text) =>
-        $"\"{Spelled(text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal), static letter => letter == '\n' ? "\\n" : Code(letter))}\"";
+        $"\"{Spelled(
+            text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal),
+            static letter => letter == '\n' ? "\\n" : Code(letter))}\"";
 
-    /// <summary>On one line. JSON has tabs and line ends only between its tokens.</summary>
+    /// <summary>
+    /// Puts a JSON document on one line. Raw tabs and line breaks can only occur between tokens, so they become spaces.
+    /// </summary>
     internal static string Json(string json) => Spelled(json, static letter => letter is '\n' or '\r' or '\t' ? " " : Code(letter));
 
     private static string Code(char letter) => $"\\u{(int)letter:x4}";

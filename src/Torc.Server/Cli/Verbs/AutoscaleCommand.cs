@@ -8,7 +8,7 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc autoscale</c>: the words of TORC.AUTOSCALE on the command line.</summary>
+/// <summary><c>torc autoscale</c>: the command-line interface to TORC.AUTOSCALE.</summary>
 internal static class AutoscaleCommand
 {
     internal static readonly string[] Examples =
@@ -22,7 +22,7 @@ internal static class AutoscaleCommand
         "torc autoscale cool-down 600      seconds of low load before nodes are removed",
     ];
 
-    /// <summary>With the numbers that each takes.</summary>
+    /// <summary>Maps each action to the names of its numeric arguments.</summary>
     private static readonly Dictionary<string, string[]> Words = new(StringComparer.OrdinalIgnoreCase)
     {
         ["status"] = [],
@@ -99,7 +99,8 @@ internal static class AutoscaleCommand
             string Percent(string name) => $"{node[name]!.Integer} %";
             string[] load = node["processor-percent"] is null ? ["-", "-", "-", "-", "-"] :
             [
-                Percent("processor-percent"), Screen.Count(node["requests-per-second"]!.Integer), string.Create(CultureInfo.InvariantCulture, $"{node["p99-microseconds"]!.Integer / 1000.0:0.0} ms"),
+                Percent("processor-percent"), Screen.Count(node["requests-per-second"]!.Integer),
+                string.Create(CultureInfo.InvariantCulture, $"{node["p99-microseconds"]!.Integer / 1000.0:0.0} ms"),
                 Percent("memory-fill-percent"), Percent("disk-fill-percent"),
             ];
             string addedBy = node["added"]!.Integer == 1 ? "autoscaler" : "operator";
@@ -107,6 +108,8 @@ internal static class AutoscaleCommand
         }
         Screen.WriteWhole(table);
         foreach (RespValue note in status["notes"]!.Items)
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{DateTimeOffset.FromUnixTimeMilliseconds(note.Items[0].Integer):yyyy-MM-dd'T'HH:mm:ss'Z'}  {note.Items[1].Text}"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"{DateTimeOffset.FromUnixTimeMilliseconds(note.Items[0].Integer):yyyy-MM-dd'T'HH:mm:ss'Z'}  "
+                + $"{note.Items[1].Text}"));
     }
 }

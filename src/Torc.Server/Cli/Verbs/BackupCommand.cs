@@ -9,12 +9,18 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc backup</c>: the words of TORC.BACKUP on the command line. It talks to one node, and needs no way to the place itself.</summary>
+/// <summary>
+/// <c>torc backup</c>: the command-line interface to TORC.BACKUP. It talks to one node, and needs no access to the
+/// backup destination.
+/// </summary>
 internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationToken cancelled) : IDisposable
 {
     private const int PollMsMin = 50, PollMsMax = 1_000, ReplyMarginMs = 5_000;
 
-    /// <summary>Consecutive failed polls. A backup continues while its node restarts or loses the destination.</summary>
+    /// <summary>
+    /// The limit on consecutive failed polls. It is high, because a backup continues while the polled node restarts or
+    /// cannot reach the destination.
+    /// </summary>
     private const int FailedPollsMax = 120;
 
     private NodeConnection? _node;
@@ -50,11 +56,15 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             Make("remove", "Remove a backup.", Word("id", "The backup's ID, as 'torc backup list' shows it.",
                 ArgumentArity.ExactlyOne), static (command, _, id) =>
                     command.Change("REMOVE", id!, $"Backup {id} was removed.")),
-            Make("schedule", "Set the time between backups.", Word("interval", $"Off, or {TimeFormat.DurationForm}.", ArgumentArity.ExactlyOne), static (command, _, word) => command.Change("SCHEDULE", word!)),
+            Make("schedule", "Set the time between backups.",
+                Word("interval", $"Off, or {TimeFormat.DurationForm}.", ArgumentArity.ExactlyOne),
+                static (command, _, word) => command.Change("SCHEDULE", word!)),
             Make("keep", "Set how long backups and the archive are kept.", Word("duration",
                 $"Forever, or {TimeFormat.DurationForm}.", ArgumentArity.ExactlyOne), static (command, _, word) =>
                     command.Change("KEEP", word!)),
-            Make("archive", "Turn the continuous archive on or off.", Word("switch", "On or off.", ArgumentArity.ExactlyOne), static (command, _, word) => command.Change("ARCHIVE", word!)),
+            Make("archive", "Turn the continuous archive on or off.",
+                Word("switch", "On or off.", ArgumentArity.ExactlyOne),
+                static (command, _, word) => command.Change("ARCHIVE", word!)),
         };
     }
 
@@ -101,7 +111,12 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         Table table = Screen.Table("node", "address", "size", "sent", "result");
         foreach (RespValue part in backup["nodes"]!.Items)
         {
-            string said = (part["problem"]!.Text, part["damage"]!.Text) switch { ("", "") => "verified", ("", string damage) => damage, (string problem, _) => $"missing: {problem}" };
+            string said = (part["problem"]!.Text, part["damage"]!.Text) switch
+            {
+                ("", "") => "verified",
+                ("", string damage) => damage,
+                (string problem, _) => $"missing: {problem}"
+            };
             AddRow(table, $"{part["id"]!.Integer}", part["address"]!.Text, Size(part, "bytes"), Size(part, "sent_bytes"), said);
         }
         Screen.WriteWhole(table);
@@ -136,7 +151,9 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
     {
         RespValue status = Call("STATUS");
         Line("destination", status["place"]!.Text);
-        Line("schedule", status["next_ms"]!.Integer is > 0 and long nextMs ? $"{status["schedule"]!.Text}, next at {TimeFormat.Moment(nextMs)}" : status["schedule"]!.Text);
+        Line("schedule", status["next_ms"]!.Integer is > 0 and long nextMs
+            ? $"{status["schedule"]!.Text}, next at {TimeFormat.Moment(nextMs)}"
+            : status["schedule"]!.Text);
         Line("keep", status["keep"]!.Text);
         Line("archive", status["archive"]!.Text);
         Line("last complete", status["last_complete"]!.Text is { Length: > 0 } id ? id : "none");
@@ -150,7 +167,8 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
 
     private async Task<int> Verify(string? id)
     {
-        id ??= Call("LIST").Items.LastOrDefault(static backup => backup["ended_ms"]!.Integer > 0)?["id"]!.Text ?? throw new RefusedException("there is no backup");
+        id ??= Call("LIST").Items.LastOrDefault(static backup => backup["ended_ms"]!.Integer > 0)?["id"]!.Text
+            ?? throw new RefusedException("there is no backup");
         long beforeMs = Call("LIST", id).Items[0]["verified_ms"]!.Integer;
         Call("VERIFY", id);
         RespValue backup = await Await(id, static backup => backup["verifying"]!.Integer == 0);
@@ -174,7 +192,9 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         return Task.FromResult(ExitCode.Done);
     }
 
-    /// <summary>On a terminal one line tells how far the nodes are meanwhile.</summary>
+    /// <summary>
+    /// Polls a backup until the condition is met. On a terminal, shows the nodes' progress on one line.
+    /// </summary>
     private async Task<RespValue> Await(string id, Func<RespValue, bool> isOver)
     {
         for (int pauseMs = PollMsMin; ; pauseMs = Math.Min(PollMsMax, pauseMs + PollMsMin))
@@ -182,7 +202,10 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             RespValue backup = await Poll(id);
             bool tells = !isOver(backup) && backup["ended_ms"]!.Integer == 0;
             if (!Console.IsOutputRedirected)
-                Console.Out.Write($"\r\e[K{(tells ? $"{ByteSize.Format(backup["nodes"]!.Items.Sum(static part => part["done_bytes"]!.Integer))} of {Size(backup, "bytes")}" : "")}");
+                Console.Out.Write($"\r\e[K{(tells
+                    ? $"{ByteSize.Format(backup["nodes"]!.Items.Sum(static part => part["done_bytes"]!.Integer))} "
+                        + $"of {Size(backup, "bytes")}"
+                    : "")}");
             if (isOver(backup))
                 return backup;
             await Task.Delay(pauseMs, cancelled);

@@ -11,7 +11,7 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc bench</c>: load on running servers, and what it measured.</summary>
+/// <summary><c>torc bench</c>: generates load on running servers, and reports throughput and latency.</summary>
 internal sealed class BenchCommand
 {
     private const string TargetDefault = ConnectionOptions.LocalRedisAddress;
@@ -142,7 +142,7 @@ internal sealed class BenchCommand
         }
     }
 
-    /// <summary>In the order given, and with repetitions if that is what was asked for.</summary>
+    /// <summary>Parses a list of addresses, preserving their order and any duplicates.</summary>
     private static HostAndPort[] ReadTargets(string text)
     {
         string[] items = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

@@ -7,7 +7,10 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc certificates</c>: an authority for a cluster, and certificates of it for nodes and clients. Everything is checked before a file is written.</summary>
+/// <summary>
+/// <c>torc certificates</c>: creates a certificate authority for a cluster, and issues certificates for nodes and
+/// clients. All arguments are validated before any file is written.
+/// </summary>
 internal sealed class CertificatesCommand
 {
     private const string DirectoryDefault = "./torc-certificates";
@@ -88,10 +91,13 @@ internal sealed class CertificatesCommand
         output.WriteLine($"{(isNew ? "A new authority" : "The authority")} {CertificateInfo.Name(authority.Certificate)}: {directory.OfAuthority.Certificate}");
         for (int i = 0; i < paths.Length; i++)
         {
-            CertificatePair pair = i < nodes.Length ? authority.ForNode(nodes[i], now, TimeSpan.FromDays(days)) : authority.ForClient(clients[i - nodes.Length], now, TimeSpan.FromDays(days));
+            CertificatePair pair = i < nodes.Length
+                ? authority.ForNode(nodes[i], now, TimeSpan.FromDays(days))
+                : authority.ForClient(clients[i - nodes.Length], now, TimeSpan.FromDays(days));
             directory.Write(paths[i], pair);
             using var made = X509Certificate2.CreateFromPem(pair.Certificate);
-            output.WriteLine($"{(i < nodes.Length ? "Node" : "Client")} {CertificateInfo.Name(made)}, until {CertificateInfo.Day(CertificateInfo.End(made))}: {paths[i].Certificate} and .key");
+            output.WriteLine($"{(i < nodes.Length ? "Node" : "Client")} {CertificateInfo.Name(made)}, "
+                + $"until {CertificateInfo.Day(CertificateInfo.End(made))}: {paths[i].Certificate} and .key");
         }
         Advise(output, directory, nodes.Length > 0 ? paths[0] : null, clients.Length > 0 ? paths[^1] : null);
         return ExitCode.Done;
@@ -107,17 +113,29 @@ internal sealed class CertificatesCommand
             output.WriteLine("Give each node its own two files and ca.crt, with settings such as these (on a running "
                 + "cluster, start with optional):");
             output.WriteLine($"  {TlsSettings.Mode.Name} = required");
-            foreach ((Setting setting, string path) in new[] { (TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key), (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate) })
+            foreach ((Setting setting, string path) in new[]
+            {
+                (TlsSettings.CertificateFile, node.Certificate),
+                (TlsSettings.KeyFile, node.Key),
+                (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate)
+            })
                 output.WriteLine($"  {setting.Name} = {ValueText.Write(path)}");
         }
         output.WriteLine("Clients need ca.crt:");
-        output.WriteLine($"  {SelfInvocation.Typed} cli {new ClientTlsOptions { Authorities = directory.OfAuthority.Certificate, Certificate = client?.Certificate ?? "", Key = client?.Key ?? "" }.Typed} ping");
+        output.WriteLine($"  {SelfInvocation.Typed} cli {new ClientTlsOptions
+        {
+            Authorities = directory.OfAuthority.Certificate,
+            Certificate = client?.Certificate ?? "",
+            Key = client?.Key ?? ""
+        }.Typed} ping");
     }
 
     private static string[] HostsOf(string node)
     {
         string[] hosts = [.. node.Split(',', StringSplitOptions.TrimEntries).Select(static host => host.Trim('[', ']').ToLowerInvariant())];
-        return Array.Find(hosts, static host => !System.Text.Ascii.IsValid(host) || Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) == UriHostNameType.Unknown) is { } wrong
+        return Array.Find(hosts, static host => !System.Text.Ascii.IsValid(host)
+            || Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host)
+            == UriHostNameType.Unknown) is { } wrong
             ? throw new SettingException(
                 $"'{wrong}' is not a host name or an IP address. "
                     + "Name a node without a port, for example db1.example.org,10.0.0.1.")

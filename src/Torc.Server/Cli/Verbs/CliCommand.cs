@@ -11,18 +11,18 @@ using Torc.Server.Platform.Text;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary>
-/// <c>torc cli</c>: a shell for any server that Redis clients talk to. It reads its own command line, since everything behind its options belongs to
-/// the command, and since the tree of all other commands takes longer to make than a GET.
+/// <c>torc cli</c>: a shell for any Redis-compatible server. It parses its own arguments, because everything after the
+/// options belongs to the Redis command, and because building the full command-line parser takes longer than a GET.
 /// </summary>
 internal static class CliCommand
 {
     internal const string Name = ShellOptions.Verb;
 
-    /// <summary>What the help shows.</summary>
+    /// <summary>Builds the command's definition, which is used only for the help text.</summary>
     internal static Command Make() => Describe(Name,
         "Run a command, or an interactive shell, on a node or any Redis server.", "[command...]", ShellOptions.All);
 
-    /// <summary>The help of a command that reads its own command line.</summary>
+    /// <summary>Builds a help-only definition for a command that parses its own arguments.</summary>
     internal static Command Describe(string name, string summary, string argument, IEnumerable<ShellOption> options)
     {
         var command = new Command(name, summary)
@@ -31,7 +31,8 @@ internal static class CliCommand
         };
         foreach (ShellOption option in options)
         {
-            string[] aliases = [.. option.Names[1..].Where(static alias => alias != "-h")]; // the parser's help has -h
+            // The parser reserves -h for help.
+            string[] aliases = [.. option.Names[1..].Where(static alias => alias != "-h")];
             command.Add(option.Value is null
                 ? new Option<bool>(option.Names[0], aliases) { Description = option.Meaning }
                 : new Option<string>(option.Names[0], aliases)
@@ -43,7 +44,7 @@ internal static class CliCommand
         return command;
     }
 
-    /// <param name="words">What follows <c>torc cli</c>.</param>
+    /// <param name="words">The arguments after <c>torc cli</c>.</param>
     internal static int Run(IReadOnlyList<string> words)
     {
         ShellOptions options = ShellOptions.Read(words, Environment.GetEnvironmentVariable);
@@ -71,7 +72,7 @@ internal static class CliCommand
         }
     }
 
-    /// <summary>Tells that no server was reached, or that it was gone; the exit code.</summary>
+    /// <summary>Reports a failed or lost connection, and returns the exit code.</summary>
     internal static int Unreached(Exception error)
     {
         string advice = error is NoConnectionException { InnerException: ConnectFailedException }
@@ -97,7 +98,10 @@ internal static class CliCommand
     }
 }
 
-/// <summary>Arguments as the bytes that they were given as. The runtime makes text of them, in which bytes that are no UTF-8 are lost.</summary>
+/// <summary>
+/// Recovers the raw bytes of command-line arguments. The runtime decodes arguments as text, which loses bytes that are
+/// not valid UTF-8.
+/// </summary>
 internal static class CommandLineBytes
 {
     private const char Lost = '\uFFFD';

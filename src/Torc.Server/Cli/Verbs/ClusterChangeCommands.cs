@@ -49,7 +49,9 @@ internal static class ClusterChangeCommands
         Change(name, description, words, static (change, _, asked, isPlan) => Apply(change, asked, isPlan));
 
     /// <param name="run">Receives the words that follow TORC.CLUSTER, and whether only the plan is wanted.</param>
-    /// <param name="readWords">Null: the words are the command's arguments.</param>
+    /// <param name="readWords">
+    /// Builds the subcommand's arguments. If null, the positional arguments are used unchanged.
+    /// </param>
     private static Command Change(
         string name, string description, Argument<string[]>? words,
         Func<ClusterChange, ParseResult, string[], bool, Task> run, Func<ParseResult, string[]>? readWords = null)
@@ -178,7 +180,7 @@ internal static class ClusterChangeCommands
         }
         catch (OperationCanceledException)
         {
-            return ExitCode.Failed; // What goes on was said.
+            return ExitCode.Failed; // The command has already reported that the change continues.
         }
         catch (RefusedException error)
         {

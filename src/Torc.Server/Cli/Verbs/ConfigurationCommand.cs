@@ -13,7 +13,10 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc config</c>: the keys that applications take their configuration from, for people. A node's own settings are another thing.</summary>
+/// <summary>
+/// <c>torc config</c>: reads and edits the keys that hold application configuration, with a version history. It does
+/// not affect the node's own settings.
+/// </summary>
 internal sealed class ConfigurationCommand(NodeConnection node, string author, string note)
 {
     private const int ReplyLimitMs = 15_000, ShownCharactersMax = 60;
@@ -47,7 +50,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             ["key", "version?"], static (command, words) => command.RollBack(words[0]!, words[1]), changes: true),
     };
 
-    /// <param name="names">Of its arguments; one that ends with ? may be left out.</param>
+    /// <param name="names">The names of the subcommand's arguments. A trailing ? marks an optional argument.</param>
     private static Command Make(string name, string description, string[] names, Func<ConfigurationCommand, string?[], int> run, bool changes = false)
     {
         Option<string> at = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
@@ -58,7 +61,10 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             HelpName = "TEXT",
         };
         var command = new Command(name, description) { at, db };
-        Argument<string?>[] words = [.. names.Select(static word => new Argument<string?>(word.TrimEnd('?')) { Arity = word[^1] == '?' ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne })];
+        Argument<string?>[] words = [.. names.Select(static word => new Argument<string?>(word.TrimEnd('?'))
+        {
+            Arity = word[^1] == '?' ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne
+        })];
         Array.ForEach(words, command.Add);
         if (changes)
             command.Add(note);
@@ -72,7 +78,10 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                 node.WaitAtLeast(ReplyLimitMs);
                 if (parsed.GetValue(db) != 0)
                     node.Call("SELECT", $"{parsed.GetValue(db)}");
-                return run(new ConfigurationCommand(node, access.User.Length > 0 ? access.User : ProcessUser.Name, parsed.GetValue(note) ?? ""), Array.ConvertAll(words, parsed.GetValue));
+                return run(
+                    new ConfigurationCommand(
+                        node, access.User.Length > 0 ? access.User : ProcessUser.Name, parsed.GetValue(note) ?? ""),
+                    Array.ConvertAll(words, parsed.GetValue));
             }
             catch (Exception error) when (error is IOException or RefusedException)
             {
@@ -86,7 +95,10 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         return command;
     }
 
-    /// <summary>A version by its number, or the one before the last. Null: the key had no value then.</summary>
+    /// <summary>
+    /// Finds a version by its number, or by default the version before the current one. The value is null if the key
+    /// did not exist at that version.
+    /// </summary>
     private static (long Number, string? Value) Find(List<KeyVersion> versions, string key, string? wanted)
     {
         if (wanted is not null && !long.TryParse(wanted, CultureInfo.InvariantCulture, out _))
@@ -94,7 +106,9 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                 $"'{wanted}' is not a version number. 'torc config history {key}' lists the versions.");
         long number = wanted is null ? (versions.LastOrDefault()?.Number ?? 0) - 1 : long.Parse(wanted, CultureInfo.InvariantCulture);
         return number == 0 ? (0, null)
-            : (number, (versions.Find(version => version.Number == number) ?? throw new RefusedException($"{key} has no {(wanted is null ? "history" : $"version {number}")}: see 'torc config history {key}'")).Value);
+            : (number, (versions.Find(version => version.Number == number) ?? throw new RefusedException(
+                $"{key} has no {(wanted is null ? "history" : $"version {number}")}: "
+                + $"see 'torc config history {key}'")).Value);
     }
 
     private static string Quoted(string text)
@@ -104,7 +118,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         return Encoding.UTF8.GetString(quoted.Written);
     }
 
-    /// <summary>On one line, and without what a terminal would act on.</summary>
+    /// <summary>Quotes text that contains control characters, so that it prints safely on one line.</summary>
     private static string Shown(string text) => text.Any(char.IsControl) ? Quoted(text) : text;
 
     private static int Print(IEnumerable<string> lines)
@@ -114,7 +128,9 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         return ExitCode.Done;
     }
 
-    private int Get(string key) => node.Call("GET", key) is { IsNull: false } value ? Print([value.Text]) : throw new RefusedException($"there is no key {key}; 'torc config list PREFIX' shows the keys of a prefix");
+    private int Get(string key) => node.Call("GET", key) is { IsNull: false } value
+        ? Print([value.Text])
+        : throw new RefusedException($"there is no key {key}; 'torc config list PREFIX' shows the keys of a prefix");
 
     private int List(string prefix) => Print(ValuesOf(prefix).Select(pair => $"{Shown(prefix + pair.Key)} = {pair.Value}"));
 
@@ -138,7 +154,8 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         Table table = Screen.Table("version", "time (UTC)", "by", "value", "note");
         foreach (KeyVersion version in new KeyHistory(node, key).Read())
         {
-            string value = version.Value is null ? "(deleted)" : Shown(version.Value.Length > ShownCharactersMax ? version.Value[..ShownCharactersMax] + "…" : version.Value);
+            string value = version.Value is null ? "(deleted)" : Shown(
+                version.Value.Length > ShownCharactersMax ? version.Value[..ShownCharactersMax] + "…" : version.Value);
             string time = version.Time == default ? "" : version.Time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
             table.AddRow($"{version.Number}", time, Markup.Escape(Shown(version.Author)), Markup.Escape(value), Markup.Escape(Shown(version.Note)));
         }
@@ -154,11 +171,18 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             return Print(LineDifference.Of(Find(versions, one, other).Value, versions.LastOrDefault()?.Value));
         }
         (SortedDictionary<string, string> left, SortedDictionary<string, string> right) = (ValuesOf(one), ValuesOf(other));
-        return Print(left.Keys.Union(right.Keys).Order(StringComparer.Ordinal).Where(name => left.GetValueOrDefault(name) != right.GetValueOrDefault(name)).SelectMany(name =>
-            new[] { left.TryGetValue(name, out string? old) ? $"- {Shown(one + name)} = {old}" : null, right.TryGetValue(name, out string? now) ? $"+ {Shown(other + name)} = {now}" : null }.OfType<string>()));
+        return Print(left.Keys.Union(right.Keys).Order(StringComparer.Ordinal)
+            .Where(name => left.GetValueOrDefault(name) != right.GetValueOrDefault(name))
+            .SelectMany(name => new[]
+            {
+                left.TryGetValue(name, out string? old) ? $"- {Shown(one + name)} = {old}" : null,
+                right.TryGetValue(name, out string? now) ? $"+ {Shown(other + name)} = {now}" : null
+            }.OfType<string>()));
     }
 
-    /// <summary>By what follows the prefix, each on one line.</summary>
+    /// <summary>
+    /// Reads all keys with a prefix. The result maps each key, without the prefix, to its value formatted as one line.
+    /// </summary>
     private SortedDictionary<string, string> ValuesOf(string prefix)
     {
         var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -173,7 +197,10 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                 if (type == "none" || (change[0].Text.StartsWith(KeyHistory.Prefix, StringComparison.Ordinal) && type == "stream"))
                     values.Remove(name);
                 else
-                    values[name] = value.IsNull ? $"({type})" : value.Kind == RespKind.Array ? $"({type}) {string.Join(' ', value.Items.Select(static item => Quoted(item.Text)))}" : Shown(value.Text);
+                    values[name] = value.IsNull ? $"({type})"
+                        : value.Kind == RespKind.Array
+                        ? $"({type}) {string.Join(' ', value.Items.Select(static item => Quoted(item.Text)))}"
+                        : Shown(value.Text);
             }
             revision = answer.Items[5].Integer == 1 ? answer.Items[1].Text : null;
         }

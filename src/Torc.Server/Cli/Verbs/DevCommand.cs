@@ -8,7 +8,7 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc dev</c>: a whole cluster on this machine, each node a process of its own.</summary>
+/// <summary><c>torc dev</c>: runs a development cluster on this machine, with one process per node.</summary>
 internal static class DevCommand
 {
     internal static readonly string[] Examples =

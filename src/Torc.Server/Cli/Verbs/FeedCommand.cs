@@ -12,7 +12,10 @@ namespace Torc.Server.Cli.Verbs;
 /// <summary><c>torc feed</c>: creates, lists, follows and drops change feeds.</summary>
 internal static class FeedCommand
 {
-    /// <summary>Longer than a node waits for a feed to start or end, so that its explanation arrives.</summary>
+    /// <summary>
+    /// The reply timeout. It is longer than a node waits for a feed to start or end, so that the user sees the node's
+    /// error message.
+    /// </summary>
     private const int ChangeReplyLimitMs = 60_000;
 
     internal static string[] Examples { get; } =
@@ -156,7 +159,7 @@ internal static class FeedCommand
 
     private static Argument<string> Name() => new("name") { Description = "The feed's name." };
 
-    /// <summary>Without the option, returns the enum's first value.</summary>
+    /// <summary>Parses an option as an enum value. If the option is absent, returns the enum's first value.</summary>
     private static T Choice<T>(ParseResult parsed, Option<string> option)
         where T : struct, Enum => parsed.GetValue(option) is not { } text ? default
         : Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase) ? Enum.Parse<T>(text, ignoreCase: true)

@@ -7,8 +7,8 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary>
-/// Help that begins with what to type: purpose, usage, examples, then every option; a node's settings stand under
-/// their headings with their defaults, ranges and environment variables, all from <see cref="SettingTable"/>.
+/// Prints a command's help: its purpose, usage and examples, followed by every option. Node settings are listed by
+/// group, with the defaults and ranges from <see cref="SettingTable"/>.
 /// </summary>
 internal sealed class HelpWriter : SynchronousCommandLineAction
 {
@@ -96,7 +96,7 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
         ],
     };
 
-    /// <summary>Help is given whatever else is wrong or missing on the command line.</summary>
+    /// <summary>Help is printed even if the rest of the command line is invalid.</summary>
     public override bool ClearsParseErrors => true;
 
     public override int Invoke(ParseResult parseResult)
@@ -118,7 +118,8 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
                 output.WriteLine("  " + example);
         }
         if (name == "bench")
-            WriteRows(output, "Workloads", Workload.All.Select(static workload => (workload.Name, $"{workload.Meaning}; {workload.Distribution.ToString().ToLowerInvariant()}")), 12);
+            WriteRows(output, "Workloads", Workload.All.Select(static workload =>
+                (workload.Name, $"{workload.Meaning}; {workload.Distribution.ToString().ToLowerInvariant()}")), 12);
         Option[] options = [.. command.Options.Where(static option => !option.Hidden)];
         WriteRows(output, "Options", options.Where(static option => option is not SettingOption).Select(Describe), OptionColumn);
         WriteSettings(output, name, options);
@@ -126,7 +127,9 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
     }
 
     /// <summary>The words between <c>torc</c> and the command's arguments.</summary>
-    internal static string FullName(Command command) => command is RootCommand ? "" : $"{(command.Parents.FirstOrDefault() is Command parent ? FullName(parent) : "")} {command.Name}".TrimStart();
+    internal static string FullName(Command command) => command is RootCommand
+        ? ""
+        : $"{(command.Parents.FirstOrDefault() is Command parent ? FullName(parent) : "")} {command.Name}".TrimStart();
 
     /// <summary>Only <c>torc serve</c> lists all settings. Other commands that accept them refer to it.</summary>
     private static void WriteSettings(TextWriter output, string command, Option[] options)

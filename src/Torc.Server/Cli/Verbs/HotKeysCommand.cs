@@ -11,7 +11,7 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc hotkeys</c>: what TORC.HOTKEYS answers, as a table.</summary>
+/// <summary><c>torc hotkeys</c>: prints the reply to TORC.HOTKEYS as a table.</summary>
 internal static class HotKeysCommand
 {
     private const int CountMax = 64;
@@ -69,8 +69,12 @@ internal static class HotKeysCommand
         {
             long Of(string name) => key[name]!.Integer;
             table.AddRow(
-                Markup.Escape(NameOf(key)), $"{Of("db")}", Screen.Count(Of("reads")), Screen.Count(Of("writes")), ByteSize.Format(Of("read-bytes") + Of("write-bytes")),
-                string.Create(CultureInfo.InvariantCulture, $"{(Of("read-cpu-us") + Of("write-cpu-us")) / MicrosPerPercent:0.0} %"), Of("tamed") == 1 ? "yes" : "no");
+                Markup.Escape(NameOf(key)), $"{Of("db")}", Screen.Count(Of("reads")), Screen.Count(Of("writes")),
+                ByteSize.Format(Of("read-bytes") + Of("write-bytes")),
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{(Of("read-cpu-us") + Of("write-cpu-us")) / MicrosPerPercent:0.0} %"),
+                Of("tamed") == 1 ? "yes" : "no"); // "tamed" means that the key's requests are coalesced.
         }
         if (table.Rows.Count == 0)
             Screen.Console.WriteLine("No key was used in the last few seconds.");

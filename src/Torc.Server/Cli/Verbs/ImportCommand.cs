@@ -12,7 +12,9 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc import</c>: reads Redis's data here, and writes it to a running cluster as a client.</summary>
+/// <summary>
+/// <c>torc import</c>: reads data from a Redis server or a file, and writes it to a running cluster as a client.
+/// </summary>
 internal sealed class ImportCommand
 {
     internal static readonly string[] Examples =
@@ -68,7 +70,10 @@ internal sealed class ImportCommand
 
     internal static Command Make() => new ImportCommand().Describe();
 
-    /// <summary>Many URLs end in /0 by habit, so the operator may not expect the path to select anything.</summary>
+    /// <summary>
+    /// Warns if the source has keys outside the URL's database. Many URLs end in /0 by habit, so the operator may not
+    /// expect the path to select a database.
+    /// </summary>
     private static void WarnOfOtherDatabases(RedisSource source, uint database, ImportOptions options)
     {
         if (source.CountKeysOutside(database) is not (> 0 and long keys))

@@ -11,7 +11,10 @@ using Torc.Storage.Inspection;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc inspect FILE</c>: shows and verifies one file of a shard's log. It changes nothing; the node may run.</summary>
+/// <summary>
+/// <c>torc inspect FILE</c>: shows and verifies one file of a shard's log. It only reads, so it is safe to use while
+/// the node is running.
+/// </summary>
 internal static class InspectCommand
 {
     internal static readonly string[] Examples =
@@ -98,7 +101,8 @@ internal static class InspectCommand
             if (_seen == 1)
                 to.WriteLine($"{"offset",12} {"bytes",9} {"kind",-10} {"keyspace",8} {"partition",9} {"row",9} key");
             string flags = record.Flags == RecordFlags.None ? "" : $" [{record.Flags}]";
-            to.WriteLine($"{record.Offset,12} {record.Bytes,9} {record.Kind,-10} {record.Keyspace,8} {record.Partition,9} {record.RowLength,9} {Shown(record.Key)}{flags}");
+            to.WriteLine($"{record.Offset,12} {record.Bytes,9} {record.Kind,-10} {record.Keyspace,8} "
+                + $"{record.Partition,9} {record.RowLength,9} {Shown(record.Key)}{flags}");
         }
 
         private static string Shown(ReadOnlySpan<byte> key)

@@ -11,14 +11,14 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary>
-/// <c>torc repair</c>: every node compares its copies with their other replicas now. Nothing needs it, since nodes do so all the time; it is for those who
-/// do not want to wait for that, or want to see that all replicas hold the same.
+/// <c>torc repair</c>: makes every node compare its partitions with their other replicas immediately. Anti-entropy does
+/// this continuously, so the command is only needed to avoid the wait, or to confirm that all replicas are identical.
 /// </summary>
 internal static class RepairCommand
 {
     private const int PollMs = 200;
 
-    /// <summary>A root is published within so many polls after its tree changed.</summary>
+    /// <summary>The number of polls within which a node publishes a Merkle root after its tree has changed.</summary>
     private const int RootPollsMax = 40;
 
     internal static Command Make()
@@ -85,7 +85,7 @@ internal static class RepairCommand
         }
     }
 
-    /// <summary>False: not all nodes take part.</summary>
+    /// <summary>Starts the repair on every node. Returns false if a node could not be reached.</summary>
     private static bool Start(ClusterStatus cluster, NodeAccess access, string[] partitions, List<RepairedNode> nodes)
     {
         bool isWhole = true;
@@ -145,7 +145,7 @@ internal static class RepairCommand
         }
     }
 
-    /// <summary>False: something could not be compared.</summary>
+    /// <summary>Prints each node's results. Returns false if some replicas could not be compared.</summary>
     private static bool Report(List<RepairedNode> nodes)
     {
         Table table = Screen.Table("node", "replicas compared", "not compared", "rows listed", "rows fetched",
@@ -165,12 +165,19 @@ internal static class RepairCommand
         return isWhole;
     }
 
-    /// <summary>Replicas that each partition has: fewer than wanted where there are too few nodes.</summary>
-    private static int CopiesOf(ClusterStatus cluster) => ReplicationFactor.TryParse(cluster.Copies, out ReplicationFactor? wanted, out _) && wanted.IsByDataCentre
+    /// <summary>
+    /// Returns the actual number of replicas per partition, which is below the replication factor if there are too few
+    /// nodes.
+    /// </summary>
+    private static int CopiesOf(ClusterStatus cluster) =>
+        ReplicationFactor.TryParse(cluster.Copies, out ReplicationFactor? wanted, out _) && wanted.IsByDataCentre
         ? wanted.ByDataCentre.Sum(centre => Math.Min(centre.Copies, cluster.Nodes.Count(node => node.DataCentre == centre.DataCentre)))
         : Math.Min(cluster.ReplicationFactor, cluster.Nodes.Count);
 
-    /// <summary>Says for how many partitions all replicas hold the same; false when it is not so for one.</summary>
+    /// <summary>
+    /// Compares the replicas' Merkle roots, and prints how many partitions match. Returns false if any partition does
+    /// not.
+    /// </summary>
     private static async Task<bool> CompareRoots(ClusterStatus cluster, List<RepairedNode> nodes, int[] partitions, CancellationToken cancelled)
     {
         int[] wanted = partitions.Length > 0 ? [.. partitions.Distinct().Order()] : [.. Enumerable.Range(0, cluster.Partitions)];
@@ -180,10 +187,12 @@ internal static class RepairCommand
         {
             if (poll > 0)
                 await Task.Delay(PollMs, CancellationToken.None);
-            ILookup<long, string> roots = nodes.SelectMany(static repaired => repaired.Roots()).ToLookup(static root => root.Partition, static root => root.Root);
+            ILookup<long, string> roots = nodes.SelectMany(static repaired => repaired.Roots())
+                .ToLookup(static root => root.Partition, static root => root.Root);
             if (roots.Count == 0)
             {
-                Screen.Console.WriteLine("This cluster keeps no Merkle trees (one replica of each key, or storage = memory), so there are no roots to compare.");
+                Screen.Console.WriteLine("This cluster keeps no Merkle trees (one replica of each key, or "
+                    + "storage = memory), so there are no roots to compare.");
                 return true;
             }
             apart = [.. wanted.Where(partition => roots[partition].Count() < copies || roots[partition].Distinct().Count() > 1)];

@@ -3,7 +3,9 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary>One node that <c>torc repair</c> asked: its connection, and its figures before and now.</summary>
+/// <summary>
+/// A node that takes part in <c>torc repair</c>: its connection, and its initial and current repair counters.
+/// </summary>
 internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposable
 {
     private Dictionary<string, long> _before = [];
@@ -11,21 +13,24 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
 
     internal int Id => id;
 
-    /// <summary>Why it no longer answers; null while it does.</summary>
+    /// <summary>The error with which the connection failed, or null while the node is reachable.</summary>
     internal string? Lost { get; private set; }
 
     internal bool IsUnderWay => Lost is null && _now["requested"] != 0;
 
+    /// <summary>The number of comparisons in the repair: one for each pair of a partition and a peer replica.</summary>
     internal long Pairs => _now["requested_pairs"];
 
     internal long PairsDone => _now["requested_pairs_done"];
 
     internal long PairsSkipped => _now["requested_pairs_skipped"];
 
-    /// <summary>What one figure has grown by since the start.</summary>
+    /// <summary>Returns how much a counter has increased since the repair started.</summary>
     internal long Since(string figure) => _now[figure] - _before[figure];
 
-    /// <summary>False: a repair that somebody else asked for is under way, and this follows that one.</summary>
+    /// <summary>
+    /// Starts a repair. Returns false if another repair is already running, whose progress is then tracked instead.
+    /// </summary>
     internal bool Start(IEnumerable<string> partitions)
     {
         _before = _now = Figures();
@@ -56,12 +61,17 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
         }
     }
 
-    /// <summary>What each partition held a moment ago, in one number; empty when it does not answer.</summary>
+    /// <summary>
+    /// Returns the last published Merkle root of each partition, or nothing if the node is unreachable.
+    /// </summary>
     internal IEnumerable<(long Partition, string Root)> Roots()
     {
         try
         {
-            return Lost is null ? [.. connection.Call("TORC.REPAIR", "ROOTS").Items.Select(static pair => (pair.Items[0].Integer, NodeConnection.TextOf(pair.Items[1])))] : [];
+            return Lost is null
+                ? [.. connection.Call("TORC.REPAIR", "ROOTS").Items
+                    .Select(static pair => (pair.Items[0].Integer, NodeConnection.TextOf(pair.Items[1])))]
+                : [];
         }
         catch (IOException error)
         {

@@ -8,7 +8,10 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc restore</c>: reads a backup here, and writes what it holds to a running cluster as a client (docs/operations/restore.md).</summary>
+/// <summary>
+/// <c>torc restore</c>: downloads a backup, and writes its contents to a running cluster as a client
+/// (docs/operations/restore.md).
+/// </summary>
 internal sealed class RestoreCommand
 {
     internal static readonly string[] Examples =
@@ -69,7 +72,8 @@ internal sealed class RestoreCommand
             _retries,
         };
         var access = new AccessOptions(command);
-        var settings = new SettingOptions(command, [.. SettingTable.All.Except([.. BackupSettings.OfDestination, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
+        var settings = new SettingOptions(command, [.. SettingTable.All.Except(
+            [.. BackupSettings.OfDestination, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
         command.SetAction((parsed, _) => Interruption.Watch(cancelled => Run(parsed, access, settings, cancelled)));
         return command;
     }
@@ -89,7 +93,8 @@ internal sealed class RestoreCommand
             using RestoreTarget? target = wish.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
             ChosenBackup chosen = await choice.Find(place, cancelled);
 
-            // A verification is about the files at the destination, so it does not take the copy that a restore left.
+            // Verification checks the files at the destination, so it must not reuse the download of an earlier
+            // restore.
             string purpose = target is null ? $"verify {chosen.Name}" : "restore";
             work = WorkDirectory.Open(parsed.GetValue(_work), $"{place.Address} {chosen.Folder.Cluster} {purpose}");
             using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
@@ -113,7 +118,9 @@ internal sealed class RestoreCommand
         }
     }
 
-    /// <summary>Reports retries on standard error, once they have gone on for a while.</summary>
+    /// <summary>
+    /// Builds the retry policy for the destination. Retries are reported on standard error, at a limited rate.
+    /// </summary>
     private RetryPolicy RetriesOf(ParseResult parsed, StatusLine status)
     {
         int retries = RetryPolicy.OfRestore.RetriesMax;

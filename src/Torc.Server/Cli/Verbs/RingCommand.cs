@@ -6,7 +6,7 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc ring</c>: who owns what.</summary>
+/// <summary><c>torc ring</c>: shows which nodes store which partitions.</summary>
 internal static class RingCommand
 {
     internal static Command Make()
@@ -33,7 +33,8 @@ internal static class RingCommand
 
     private static void Print(RingStatus ring, bool all)
     {
-        Screen.Console.WriteLine($"Cluster {ring.ClusterId}, epoch {ring.Epoch}: {ring.Partitions.Count} partitions, {ring.ReplicationFactor} replicas of each{Screen.CopiesInEach(ring.Copies)}");
+        Screen.Console.WriteLine($"Cluster {ring.ClusterId}, epoch {ring.Epoch}: {ring.Partitions.Count} partitions, "
+            + $"{ring.ReplicationFactor} replicas of each{Screen.CopiesInEach(ring.Copies)}");
         Table shares = Screen.Table("node", "clients", "dc/rack", "weight", "replicas", "first replica of", "share");
         int total = Math.Max(1, ring.Nodes.Sum(static node => node.Replicas));
         foreach (ShareStatus share in ring.Nodes)

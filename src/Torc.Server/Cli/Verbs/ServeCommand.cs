@@ -3,7 +3,7 @@ using Torc.Server.Cli.Serve;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc serve</c>: run one node until it is told to stop.</summary>
+/// <summary><c>torc serve</c>: runs one node until it is shut down.</summary>
 internal static class ServeCommand
 {
     internal static Command Make()

@@ -4,7 +4,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary>The settings of a node as options of a command. They are read as text here and checked in one place, by the table.</summary>
+/// <summary>
+/// Exposes a node's settings as command-line options. The values are read as text, and validated by their definitions
+/// in <see cref="SettingTable"/>.
+/// </summary>
 internal sealed class SettingOptions
 {
     private readonly List<(Setting Setting, Option<string> Option)> _options = [];
@@ -45,7 +48,7 @@ internal sealed class SettingOptions
 
     internal SettingValues Read(ParseResult parsed) => SettingSources.Read(Given(parsed), EnvironmentVariables(), ConfigFile(parsed));
 
-    /// <summary>For a command that has no log: what is not quite right is said on standard error.</summary>
+    /// <summary>Reads the settings and prints any warnings on standard error, for commands that have no log.</summary>
     internal SettingValues ReadAndWarn(ParseResult parsed)
     {
         SettingValues values = Read(parsed);
@@ -63,7 +66,10 @@ internal sealed class SettingOptions
     }
 }
 
-/// <summary>The option that gives a setting of a node; other commands have options of the same names that mean something else.</summary>
+/// <summary>
+/// A command-line option for a node setting. It has its own type, because other commands have unrelated options with
+/// the same names.
+/// </summary>
 internal sealed class SettingOption : Option<string>
 {
     internal SettingOption(Setting setting)

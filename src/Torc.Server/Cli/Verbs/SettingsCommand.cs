@@ -6,7 +6,9 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc settings</c>: what <c>torc serve</c> would take its settings to be, without starting anything.</summary>
+/// <summary>
+/// <c>torc settings</c>: prints the settings that <c>torc serve</c> would use, without starting a node.
+/// </summary>
 internal static class SettingsCommand
 {
     private const int PlaceColumn = 44;
@@ -51,13 +53,14 @@ internal static class SettingsCommand
         return command;
     }
 
-    /// <summary>All lines together are a settings file.</summary>
+    /// <summary>Formats a setting and its source as a valid line of a settings file.</summary>
     private static string Line(Setting setting, SettingValues values, bool withSecrets)
     {
         string value = setting.Write(values.Written(setting).Value);
         string line = setting.IsSecret && value.Length > 0 && !withSecrets
             ? $"# {setting.Name} is set"
-            : $"{setting.Name} = {(value.Length == 0 && !setting.IsSecret ? "" : ValueText.Write(value))}"; // a secret that begins with # is one
+            // An empty secret is quoted, because the comment after it would otherwise be read as its value.
+            : $"{setting.Name} = {(value.Length == 0 && !setting.IsSecret ? "" : ValueText.Write(value))}";
         return $"{line.PadRight(PlaceColumn)} # {values.PlaceOf(setting)}";
     }
 }

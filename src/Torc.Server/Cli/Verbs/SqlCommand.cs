@@ -10,7 +10,9 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Cli.Verbs;
 
-/// <summary><c>torc sql</c>: statements through <c>TORC.SQL</c>. It finds and enters a node as <c>torc cli</c> does.</summary>
+/// <summary>
+/// <c>torc sql</c>: runs SQL statements through <c>TORC.SQL</c>. It connects and authenticates like <c>torc cli</c>.
+/// </summary>
 internal static class SqlCommand
 {
     internal const string Name = "sql";
@@ -34,7 +36,7 @@ internal static class SqlCommand
     internal static Command Make() => CliCommand.Describe(Name,
         "Run SQL on a node: one statement, a file, or an interactive shell.", "[statement]", Options);
 
-    /// <summary>Options may stand on both sides of the statement.</summary>
+    /// <summary>Parses the command line. Options may appear before or after the statement.</summary>
     internal static (ShellOptions Options, string? Statement) Read(IReadOnlyList<string> words, Func<string, string?> variable)
     {
         ShellOptions options = ShellOptions.Read(words, variable, Name, Options);
@@ -49,7 +51,7 @@ internal static class SqlCommand
             : throw new SettingException("a statement and --file cannot be used together.");
     }
 
-    /// <param name="words">What follows <c>torc sql</c>.</param>
+    /// <param name="words">The arguments after <c>torc sql</c>.</param>
     internal static int Run(IReadOnlyList<string> words)
     {
         (ShellOptions options, string? statement) = Read(words, Environment.GetEnvironmentVariable);
@@ -80,14 +82,15 @@ internal static class SqlCommand
         }
     }
 
-    /// <summary>Null: a person types.</summary>
+    /// <summary>Opens the script file or standard input. Returns null if the session is interactive.</summary>
     private static StreamReader? Script(string? path)
     {
         if (path is null && !Console.IsInputRedirected && !Console.IsOutputRedirected)
             return null;
         try
         {
-            return new StreamReader(path is null or "-" ? Console.OpenStandardInput() : File.OpenRead(path), new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true));
+            return new StreamReader(path is null or "-" ? Console.OpenStandardInput() : File.OpenRead(path),
+                new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
         {

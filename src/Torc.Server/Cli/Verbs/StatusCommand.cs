@@ -43,7 +43,9 @@ internal static class StatusCommand
     {
         string title = cluster.ClusterId.Length == 0
             ? "The cluster is not formed yet: some of its first nodes have not been reached."
-            : $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}: {cluster.Nodes.Count} nodes, {cluster.Partitions} partitions, {cluster.ReplicationFactor} replicas of each key{Screen.CopiesInEach(cluster.Copies)}; seen by node {cluster.AnsweredBy}";
+            : $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}: {cluster.Nodes.Count} nodes, "
+                + $"{cluster.Partitions} partitions, {cluster.ReplicationFactor} replicas of each key"
+                + $"{Screen.CopiesInEach(cluster.Copies)}; seen by node {cluster.AnsweredBy}";
         Screen.Console.WriteLine(title);
         Table table = Screen.Table("node", "state", "clients", "cluster clients", "peers", "HTTP", "process", "epoch", "keys", "bytes", "dc/rack");
         foreach (NodeStatus node in cluster.Nodes)
@@ -79,7 +81,7 @@ internal static class StatusCommand
             ? "up"
             : node.State;
 
-    /// <summary>The figures of a node that did not answer are unknown, not zero.</summary>
+    /// <summary>Formats a node's statistics. They are blank instead of zero if the node did not answer.</summary>
     private static string[] FiguresOf(NodeStatus node)
     {
         string epoch = node.Epoch == 0 ? "" : $"{node.Epoch}";
@@ -88,7 +90,10 @@ internal static class StatusCommand
             : [$"{node.ProcessId}", epoch, Screen.Count(node.Keys), ByteSize.Format(node.Bytes)];
     }
 
-    /// <summary>What the dashboard's first screen says. The nodes' own warnings stand above in full.</summary>
+    /// <summary>
+    /// Formats the health summary that the dashboard also shows. Security findings are omitted, because they were
+    /// already printed as node warnings.
+    /// </summary>
     internal static IEnumerable<string> LinesOf(Verdict verdict) => verdict.Findings.Where(static finding => finding.Kind != Finding.Security)
         .SelectMany(LinesOfFinding)
         .Prepend($"{verdict.Headline}. {verdict.Summary}");
@@ -110,19 +115,25 @@ internal static class StatusCommand
         foreach (NodeStatus node in cluster.Nodes.Where(static node => node.ProcessId != 0))
         {
             string[] cells = node.Tls is { } tls
-                ? [tls.Clients, tls.Peers, tls.Http, Screen.Count(tls.PlainClients), Screen.Count(tls.PlainLinks), CertificateInfo.Day(tls.Expires), tls.Authority]
+                ? [tls.Clients, tls.Peers, tls.Http, Screen.Count(tls.PlainClients), Screen.Count(tls.PlainLinks),
+                    CertificateInfo.Day(tls.Expires), tls.Authority]
                 : ["off", "off", "off"];
             table.AddRow([Screen.Count(node.Id), .. cells.Select(Markup.Escape)]);
         }
         Screen.WriteWhole(table);
     }
 
-    /// <summary>From each data centre to each other: what the nodes of the one say of the other, the furthest behind and all the hints.</summary>
+    /// <summary>
+    /// Prints the replication lag from each data center to each other: the largest lag that any source node reports,
+    /// and the total size of the pending hints.
+    /// </summary>
     private static void PrintLags(ClusterStatus cluster)
     {
         Table table = Screen.Table("from dc", "to dc", "oldest unacknowledged write", "hints waiting");
         foreach ((string from, string to, double seconds, long hintBytes) in ReplicationLag.Of(cluster))
-            table.AddRow(Markup.Escape(from), Markup.Escape(to), seconds <= 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{seconds:0.000} s"), ByteSize.Format(hintBytes));
+            table.AddRow(Markup.Escape(from), Markup.Escape(to),
+                seconds <= 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{seconds:0.000} s"),
+                ByteSize.Format(hintBytes));
         Screen.Console.Write(table);
     }
 }

@@ -9,8 +9,8 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary>
-/// The command line: what `torc` can be told, in one tree. Every mistake of the caller ends in one line on standard
-/// error that names it and says what to do, and exit code 2.
+/// Defines and dispatches all <c>torc</c> subcommands. A usage error prints one line on standard error, which describes
+/// the mistake and how to fix it, and exits with code 2.
 /// </summary>
 public static class TorcCommands
 {
@@ -50,7 +50,9 @@ public static class TorcCommands
     private static async Task<int> RunInTree(IReadOnlyList<string> arguments)
     {
         ParseResult parsed = Make().Parse(
-            arguments.Count == 0 ? ["--help"] : arguments, arguments is ["config", ..] ? new ParserConfiguration { ResponseFileTokenReplacer = null } : null); // a value may begin with @
+            arguments.Count == 0 ? ["--help"] : arguments,
+            // Response files are disabled for torc config, because a value may begin with @.
+            arguments is ["config", ..] ? new ParserConfiguration { ResponseFileTokenReplacer = null } : null);
         if (UsageErrors.Find(parsed) is { } mistake)
             return Complain($"{mistake} {Where(parsed)}", ExitCode.Usage);
         return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });

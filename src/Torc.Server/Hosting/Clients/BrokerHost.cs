@@ -15,38 +15,48 @@ internal enum BrokerWorkKind { Requests, Left, KeyEvents, Frame, LinkUp, LinkDow
 internal readonly record struct BrokerWork(BrokerWorkKind Kind, ushort Node = 0, object? Subject = null);
 
 /// <summary>
-/// Runs the node's broker for real: turns one at a time on the event loops that bring work, effects outside them. It never waits for a subscriber or a peer: one that does not
-/// take what is published is ended, or misses it.
+/// Runs the node's pub/sub broker. The event loops that submit work run it one turn (a batch of inputs) at a time, and
+/// send its output after each turn. The broker never waits: a slow subscriber is disconnected, and a slow peer misses
+/// messages.
 /// </summary>
-/// <param name="parts">Of the node.</param>
-/// <param name="home">The loop that runs what threads that are no loops bring; null: the thread pool does.</param>
+/// <param name="parts">The node's shared components.</param>
+/// <param name="home">
+/// The event loop that runs work submitted by threads other than event loops. If null, the thread pool runs that work.
+/// </param>
 internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecutor<BrokerWork>, IRoundWork
 {
     private const int InputsPerTurnMax = 256;
     private const int BytesPerTurnMax = 1 << 20;
     private const int DeliveriesPerTurnMax = 10_000;
 
-    /// <summary>Bytes that wait for a peer: it gets no more publications until it has taken them. The link is for the keys first.</summary>
+    /// <summary>
+    /// While more than this many bytes are queued for a peer, published messages for it are dropped, because
+    /// replication has priority on the link.
+    /// </summary>
     private const long PeerWaitingBytesMax = 64L << 20;
 
     private readonly Broker _broker = parts.Node.Broker;
     private readonly LoopDeliveries _deliveries = new(parts);
-    private readonly List<ushort> _missing = []; // nodes that were not sent everything
+    private readonly List<ushort> _missing = []; // Peers for which messages were dropped.
     private RequestBatch? _batch;
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
     private int _tickWaits;
     private long _dropped;
 
-    /// <summary>Times that a peer which was behind was not sent what a turn published.</summary>
+    /// <summary>
+    /// How many times a turn's messages for a peer were dropped because the peer was slow or disconnected.
+    /// </summary>
     internal long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>Under the lock of the connection, so that its requests keep their order.</summary>
+    /// <summary>
+    /// Queues a connection's requests. The caller must hold the connection's lock, to preserve their order.
+    /// </summary>
     internal void AddRequests(RequestBatch batch) => AddAndPump(new BrokerWork(BrokerWorkKind.Requests, Subject: batch), batch.Requests.Count);
 
     internal void OnLeft(Subscriber subscriber) => AddAndPump(new BrokerWork(BrokerWorkKind.Left, Subject: subscriber));
 
-    /// <summary>What keyspace notifications tell, as records that are not changed any more.</summary>
+    /// <summary>Queues encoded keyspace notifications. The caller must not modify the array afterward.</summary>
     internal void OnKeyEvents(byte[] records) => AddAndPump(new BrokerWork(BrokerWorkKind.KeyEvents, Subject: records));
 
     internal void OnFrame(ReceivedFrame frame) => AddAndPump(new BrokerWork(BrokerWorkKind.Frame, frame.From, frame), frame.MessageCount);
@@ -99,7 +109,9 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
         return finished;
     }
 
-    /// <summary>It never runs here and now: the caller may hold the lock of a connection.</summary>
+    /// <summary>
+    /// Queues work and schedules a turn. The turn never runs inline, because the caller may hold a connection's lock.
+    /// </summary>
     private void AddAndPump(BrokerWork work, int commands = 1)
     {
         Add(work);
@@ -111,7 +123,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
             ThreadPool.UnsafeQueueUserWorkItem(static host => host.Pump(), this, preferLocal: false);
     }
 
-    /// <summary>Takes up one input; true when that was all of it.</summary>
+    /// <summary>Starts processing an input. Returns true if it is finished, or false if it needs more steps.</summary>
     private bool Begin(BrokerWork work)
     {
         switch (work.Kind)
@@ -143,7 +155,10 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
         return true;
     }
 
-    /// <summary>True when it was the batch's last request. Who publishes something and goes has published it.</summary>
+    /// <summary>
+    /// Runs the batch's next request, and returns true if it was the last. Requests run even if the client has
+    /// disconnected, so that a PUBLISH just before a close is not lost.
+    /// </summary>
     private bool RunNext(RequestBatch batch)
     {
         _broker.Execute(batch.Requests[batch.Next++]);
@@ -154,7 +169,10 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
         return true;
     }
 
-    /// <summary>True when the frame is finished. What a replaced link still carried is of the past: its peer has told everything anew.</summary>
+    /// <summary>
+    /// Processes a frame's messages, and returns true when it is finished. Messages from a replaced link are discarded,
+    /// because the peer announces its subscriptions again on the new link.
+    /// </summary>
     private bool RunFrame(ReceivedFrame frame, Outbox outbox)
     {
         var reader = new PeerMessageReader(frame.Messages);
@@ -181,7 +199,10 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
             _missing.Add(node);
     }
 
-    /// <summary>A node that takes messages again hears that there were others. One whose link broke knows that by itself.</summary>
+    /// <summary>
+    /// Notifies the peers that have caught up that they missed messages. A peer whose link broke infers the gap from
+    /// the disconnect.
+    /// </summary>
     private void TellMissing()
     {
         foreach (ushort node in _missing.ToArray())

@@ -9,10 +9,10 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Use it under the connection's lock, except for <see cref="OutputBytesMax"/>.</summary>
+/// <summary>Must be used under the connection's lock, except for <see cref="OutputBytesMax"/>.</summary>
 internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSender sender, Action refresh)
 {
-    /// <summary>A connection that holds less is not counted, and never waits.</summary>
+    /// <summary>A connection that uses less memory than this is not charged, and never waits.</summary>
     internal const int FreeBytes = 64 << 10;
 
     /// <summary>
@@ -26,7 +26,8 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private const int Copies = 3;
 
     /// <summary>
-    /// Memory that only the client can release counts up to this part of the budget, so it cannot fill it.
+    /// Memory that only the client can release (unread output and a partly sent command) is charged up to the budget
+    /// divided by this number, so that one slow client cannot exhaust the budget.
     /// </summary>
     private const int ClientPacedOneIn = 4;
 
@@ -37,7 +38,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private long _commandsAccepted;
     private long _admittedCommand;
     private long _chargedBytes;
-    private bool _hasAdmission; // for the next input
+    private bool _hasAdmission; // The next input has already been admitted.
 
     private bool IsWithinAdmittedCommand => _partialBytes > 0 && _admittedCommand == session.CommandsAccepted + 1;
 
@@ -48,7 +49,9 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
 
     private long ClientPacedBytes => sender.UnsentBytes + (IsWithinAdmittedCommand ? PartialCommandBytes : 0);
 
-    /// <summary>A blocked read, such as XREAD BLOCK, holds nothing while it waits.</summary>
+    /// <summary>
+    /// The expected size of the replies to reads in flight. A blocked read, such as XREAD BLOCK, is not counted.
+    /// </summary>
     private long ExpectedBytes => session.IsBlocked ? 0 : session.ReadsInFlight * ReplyBytesExpected;
 
     private long HeldBytes => (Copies * (_unansweredBytes + ExpectedBytes))
@@ -81,7 +84,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
         budget.Wait(_charge, Math.Max(FreeBytes, NextBytes), wake);
     }
 
-    /// <summary>The session has consumed input.</summary>
+    /// <summary>Records that the session has consumed input.</summary>
     internal void OnInput(long bytes)
     {
         long partialBytes = session.Input.Held;
@@ -102,7 +105,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
         Update(usedAdmission);
     }
 
-    /// <summary>Tells the budget what the connection holds now.</summary>
+    /// <summary>Reports the connection's current memory use to the budget.</summary>
     internal void Update(bool usedAdmission = false)
     {
         long answered = session.CommandsAccepted - session.Outstanding;

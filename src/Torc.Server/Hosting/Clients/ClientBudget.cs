@@ -6,13 +6,16 @@
 // fast the process can grow. The higher one covers all connections. With only the lower limit, a few slow clients would
 // hold up all others; their memory does no harm once the stores have made room for it.
 //
-// If nobody has been admitted for a while, one connection is regardless, so that stuck clients cannot stop the others.
+// If no connection has been admitted for a while, one is admitted despite the limits, so that stuck clients cannot
+// starve the others.
 
 using Torc.Server.Hosting.Shards;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Thread-safe. It calls nothing but the brake and the wake-up actions under its lock.</summary>
+/// <summary>
+/// Thread-safe. While it holds its lock, it calls only <see cref="MemoryBrake"/> and the wake-up callbacks.
+/// </summary>
 internal sealed class ClientBudget(MemoryBrake brake)
 {
     internal const long IntervalMicros = 100_000;
@@ -63,7 +66,9 @@ internal sealed class ClientBudget(MemoryBrake brake)
     }
 
     /// <summary>Sets the memory that a connection holds.</summary>
-    /// <param name="usedAdmission">The bytes now include those that its admission reserved.</param>
+    /// <param name="usedAdmission">
+    /// True if the new size includes the bytes reserved at admission, which releases the reservation.
+    /// </param>
     internal void Update(Charge charge, long bytes, bool usedAdmission)
     {
         lock (_gate)
@@ -85,7 +90,10 @@ internal sealed class ClientBudget(MemoryBrake brake)
         }
     }
 
-    /// <summary>Call it on every tick, from one thread, with the limit of the whole process.</summary>
+    /// <summary>
+    /// Ages the charges and admits waiting connections. Call it on every tick, from one thread, with the process's
+    /// memory limit.
+    /// </summary>
     internal void Tick(long limitBytes, long nowMicros)
     {
         lock (_gate)
@@ -143,7 +151,10 @@ internal sealed class ClientBudget(MemoryBrake brake)
     }
 
     /// <summary>The budget's record of one connection.</summary>
-    /// <param name="refresh">Makes the connection call <see cref="Update"/>, because output leaves silently.</param>
+    /// <param name="refresh">
+    /// Makes the connection call <see cref="Update"/>. The budget has to poll, because it is not notified when the
+    /// socket drains output.
+    /// </param>
     internal sealed class Charge(Action refresh)
     {
         internal long Bytes { get; set; }

@@ -16,30 +16,37 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>
-/// One client's socket and its session. Input is read by one loop; replies come from whatever threads finish them. The
-/// session has one lock, <c>_gate</c>: under it requests are put into the shards' queues, so that their order is kept, and
-/// outside it the shards run.
+/// A client's socket and its session. One asynchronous reader consumes the input, while replies arrive on whichever
+/// threads complete them. The lock <c>_gate</c> protects the session. Requests are added to the shards' queues under
+/// that lock, which preserves their order, and the shards run after it is released.
 /// </summary>
 internal sealed class ClientConnection : IRequestSource
 {
-    /// <summary>Replies that wait for one in front of them, which may come late: commands are not taken long before. They go to the output together.</summary>
+    /// <summary>
+    /// The hard limit on replies that are buffered behind an earlier, unfinished command, and sent together when it
+    /// finishes. Backpressure stops input well below this limit.
+    /// </summary>
     private const long KeptBytesMax = 1L << 30;
 
-    /// <summary>Replies that wait for a client that reads: commands are not taken long before.</summary>
+    /// <summary>
+    /// The hard limit on unsent replies for a client that is still reading. Backpressure stops input well below this
+    /// limit.
+    /// </summary>
     private const long WaitingBytesMax = 4L << 30;
 
-    /// <summary>How long a client over the limit of waiting bytes may take none of them.</summary>
+    /// <summary>How long a client whose pending output exceeds its buffer limit may go without reading.</summary>
     private const long OverLimitSecondsMax = 10;
 
-    /// <summary>How long the rest of a command over a limit may take to come, and how long nothing of it.</summary>
+    /// <summary>How long to keep discarding the rest of an oversized command before closing the connection.</summary>
     private const long RefusedSecondsMax = 60;
 
+    /// <summary>The longest pause in the input that is tolerated while an oversized command is discarded.</summary>
     private const long RefusedPauseSecondsMax = 5;
 
     /// <summary>A client that reads nothing for this long may be writing a whole pipeline first.</summary>
     private const long WritesFirstMicros = 500 * Instant.MicrosPerMs;
 
-    /// <summary>Messages that are copied to the sender in one piece.</summary>
+    /// <summary>Pub/sub messages are passed to the sender in batches of about this size.</summary>
     private const int SentTogetherBytes = 32 * 1024;
 
     /// <summary>Shorter pauses of a throttled connection would cost more in wake-ups than they save.</summary>
@@ -51,7 +58,7 @@ internal sealed class ClientConnection : IRequestSource
 
     private readonly ConnectionContext _connection;
     private readonly Session _session;
-    private readonly MemcachedSession? _memcached; // in front of the session
+    private readonly MemcachedSession? _memcached; // Translates the memcached protocol for the session.
     private readonly RequestDispatch _dispatch;
     private readonly PipeSender _sender;
     private readonly ClientAccount _account;
@@ -64,7 +71,7 @@ internal sealed class ClientConnection : IRequestSource
     private long _sampledOutputBytes;
     private long _inputBytes;
     private long _outputBytes;
-    private long _unreadBytes; // of what came, those that the session has not taken
+    private long _unreadBytes; // Received, but not yet consumed by the session.
     private long _reads;
     private long _writes;
     private bool _waitsForAll;
@@ -96,15 +103,21 @@ internal sealed class ClientConnection : IRequestSource
 
     internal string Address => _session.Address;
 
-    /// <summary>For <see cref="LoopDeliveries"/>, which one thread at a time uses: its last turn for this client, and the place of the last delivery in it.</summary>
+    /// <summary>
+    /// Scratch state of <see cref="LoopDeliveries"/>, used by one thread at a time: the last batch of broker output
+    /// that included this client, and the index of the client's last delivery in that batch.
+    /// </summary>
     internal (long Turn, int Last) Delivered { get; set; }
 
-    /// <summary>That serves its socket; null when no loop does.</summary>
+    /// <summary>The event loop that serves the socket, or null if there is none.</summary>
     internal EventLoop? Loop { get; }
 
     internal string EndReason => _endReason;
 
-    /// <summary>Null where the node has no ticks by which to notice a pause.</summary>
+    /// <summary>
+    /// Detects that the process was suspended while input was waiting. Null if the node has no timer ticks with which
+    /// to detect that.
+    /// </summary>
     internal PauseCheck? Pause { private get; init; }
 
     internal long OpenedMicros { get; } = HostClock.MonotonicMicros;
@@ -117,20 +130,22 @@ internal sealed class ClientConnection : IRequestSource
 
     internal long Descriptor => _connection.Features.Get<IConnectionSocketFeature>()?.Socket.Handle ?? -1;
 
-    /// <summary>The client is gone, or is being sent away: what it asked for is not run any more.</summary>
+    /// <summary>
+    /// Whether the connection is closed or being aborted, in which case its queued requests are not run.
+    /// </summary>
     public bool IsClosed => _closed || _endReason.Length > 0;
 
     internal long InputBytes => Interlocked.Read(ref _inputBytes);
 
     internal long OutputBytes => Interlocked.Read(ref _outputBytes);
 
-    /// <summary>Times that input came.</summary>
+    /// <summary>The number of reads from the connection.</summary>
     internal long Reads => Interlocked.Read(ref _reads);
 
-    /// <summary>Times that output left.</summary>
+    /// <summary>The number of writes to the connection.</summary>
     internal long Writes => Interlocked.Read(ref _writes);
 
-    /// <summary>Other limits on what waits for the client to read it.</summary>
+    /// <summary>Applies new output buffer limits.</summary>
     internal void LimitOutput(OutputLimits limits)
     {
         _limits = limits;
@@ -140,7 +155,10 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>The client has stopped reading at least once, perhaps to write a whole pipeline first.</summary>
     internal bool WritesFirst { get; private set; }
 
-    /// <summary>Call it once for each division of the memory, because it compares with the previous call.</summary>
+    /// <summary>
+    /// Samples the unread output. Call it once each time the output memory is divided among clients, because it
+    /// compares with the previous sample.
+    /// </summary>
     internal OutputShares.Unread SampleOutput()
     {
         long bytes = WaitingBytes;
@@ -157,11 +175,16 @@ internal sealed class ClientConnection : IRequestSource
 
     internal long CommandsReceived => _session.CommandsReceived;
 
-    /// <summary>When the client last sent something, or 0 while it waits for replies or messages: then it is not idle.</summary>
+    /// <summary>
+    /// The time of the client's last input, or 0 if the client is not idle because it is waiting for replies, messages
+    /// or admission.
+    /// </summary>
     internal long IdleSinceMicros =>
         _session.Outstanding > 0 || IsSubscriber || _waitsForAdmission ? 0 : Interlocked.Read(ref _activeMicros);
 
-    /// <summary>Reads and runs commands until the client leaves, asked to, or broke the protocol or a limit.</summary>
+    /// <summary>
+    /// Reads and runs commands until the client disconnects, sends QUIT, violates the protocol or exceeds a limit.
+    /// </summary>
     internal async Task Run()
     {
         PipeReader input = _connection.Transport.Input;
@@ -197,11 +220,13 @@ internal sealed class ClientConnection : IRequestSource
                 input.AdvanceTo(bytes.Start, full || close ? bytes.Start : bytes.End);
                 if (close || _isFinishing || IsClosed || (read.IsCompleted && bytes.IsEmpty))
                     break;
-                // Input may still come while the session takes none: a command that must be alone mostly is the last one.
+                // Wait for a full session only if input is left over. A command that must run alone usually ends its
+                // pipeline, so the next read can start at once.
                 if (full && !bytes.IsEmpty)
                     await WhenRested(all: false);
             }
-            // Also when the client closed its side: it may have closed only that one, and waits for its replies.
+            // Finish the replies even after the end of the input, because the client may have only half-closed the
+            // connection.
             await WhenRested(all: true);
             await _sender.WhenEmpty().WaitAsync(_ending.Token);
             if (close)
@@ -209,7 +234,7 @@ internal sealed class ClientConnection : IRequestSource
         }
         catch (Exception error) when (LingeringClose.IsGone(error))
         {
-            // The client is gone, or it was ended: nothing is left to say to it.
+            // The connection was closed or aborted, so there is nothing more to send.
         }
         finally
         {
@@ -244,7 +269,7 @@ internal sealed class ClientConnection : IRequestSource
         return true;
     }
 
-    /// <summary>CLIENT PAUSE is over: a command that it held goes on.</summary>
+    /// <summary>Resumes a command that was waiting for CLIENT PAUSE to end.</summary>
     internal void EndPause()
     {
         if (!_session.IsWaiting)
@@ -259,7 +284,10 @@ internal sealed class ClientConnection : IRequestSource
     private void ActSoon(Action<Session> act) =>
         ThreadPool.UnsafeQueueUserWorkItem(static asked => asked.Client.Act(asked.Act), (Client: this, Act: act), preferLocal: false);
 
-    /// <summary>Under the lock, by a thread that holds no client's.</summary>
+    /// <summary>
+    /// Runs an action on the session under its lock, and sends the resulting requests and output. The caller must not
+    /// hold any connection's lock.
+    /// </summary>
     internal void Act(Action<Session> act)
     {
         int dispatched;
@@ -276,7 +304,7 @@ internal sealed class ClientConnection : IRequestSource
         GoOn(dispatched, reader);
     }
 
-    /// <summary>Delivers replies of an outbox, which are all this connection's.</summary>
+    /// <summary>Delivers replies from a shard's output. All of them must belong to this connection.</summary>
     internal void Deliver(Outbox outbox, ReadOnlySpan<SessionReply> replies, Instant now)
     {
         int dispatched;
@@ -307,7 +335,7 @@ internal sealed class ClientConnection : IRequestSource
             LetGoOn(reader);
     }
 
-    /// <summary>Delivers what the broker has for this connection: replies and messages.</summary>
+    /// <summary>Delivers replies and messages from the pub/sub broker.</summary>
     internal void Deliver(Outbox outbox, ReadOnlySpan<Delivery> deliveries, Instant now)
     {
         ReadOnlySpan<byte> bytes = outbox.ReplyBytes.Written;
@@ -340,7 +368,10 @@ internal sealed class ClientConnection : IRequestSource
             LetGoOn(reader);
     }
 
-    /// <summary>Ends a client that was idle too long (0: never), that takes none of its replies, or whose command over a limit does not end.</summary>
+    /// <summary>
+    /// Closes the connection if the client has been idle too long, has stopped reading its replies, or takes too long
+    /// to finish an oversized command. An idle limit of 0 disables the idle check.
+    /// </summary>
     internal void EndIfOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
     {
         long idleSince = IdleSinceMicros;
@@ -363,11 +394,12 @@ internal sealed class ClientConnection : IRequestSource
         else if (stalled > WritesFirstMicros)
             WritesFirst = true;
         long refusingSince = Interlocked.Read(ref _refusingSinceMicros);
-        if (refusingSince > 0 && (nowMicros - refusingSince > RefusedSecondsMax * MicrosPerSecond || nowMicros - Interlocked.Read(ref _activeMicros) > RefusedPauseSecondsMax * MicrosPerSecond))
+        if (refusingSince > 0 && (nowMicros - refusingSince > RefusedSecondsMax * MicrosPerSecond
+            || nowMicros - Interlocked.Read(ref _activeMicros) > RefusedPauseSecondsMax * MicrosPerSecond))
             GiveUpRefused();
     }
 
-    /// <summary>Ends the connection at once; the first reason counts.</summary>
+    /// <summary>Aborts the connection immediately. Only the first reason is recorded.</summary>
     internal void End(string reason)
     {
         if (Interlocked.CompareExchange(ref _endReason, reason, "").Length > 0)
@@ -377,17 +409,17 @@ internal sealed class ClientConnection : IRequestSource
         _ending.CancelAsync();
     }
 
-    /// <summary>Takes no more input; the connection closes when the commands under way are answered.</summary>
+    /// <summary>Stops reading input. The connection closes once the commands in flight are answered.</summary>
     internal void Finish()
     {
-        _isFinishing = true; // a read may also be cancelled that nobody waits for any more: see RespListener.Start
+        _isFinishing = true; // A canceled read does not imply finishing, because RespListener.Start also cancels reads.
         _connection.Transport.Input.CancelPendingRead();
     }
 
     private bool IsSubscriber =>
         _session.Broker is { Subscriber.IsListening: true } || SentinelClient.Of(_session) is { IsSubscribed: true };
 
-    /// <summary>More waits for a subscriber than may.</summary>
+    /// <summary>Disconnects a subscriber whose pending output exceeds its limit, and returns whether it did.</summary>
     private bool EndIfSlow()
     {
         bool isSlow = IsSubscriber && SubscriberOutputLimit.IsOver(_limits, WaitingBytes);
@@ -396,7 +428,7 @@ internal sealed class ClientConnection : IRequestSource
         return isSlow;
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Passes replies to the session. The caller must hold the lock.</summary>
     private void Take(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies, Instant now)
     {
         bool wasClosing = _session.CloseAfterOutput;
@@ -415,7 +447,8 @@ internal sealed class ClientConnection : IRequestSource
     private bool TakesCommands => _memcached?.TakesCommands ?? _session.TakesCommands;
 
     /// <summary>
-    /// Returns null, or takes nothing and returns a task that completes when the connection may take input.
+    /// Passes input to the session and returns null. If the connection has to wait, consumes nothing and returns a task
+    /// that completes when it may continue.
     /// </summary>
     private Task? Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
     {
@@ -436,7 +469,8 @@ internal sealed class ClientConnection : IRequestSource
                 return WhenAdmitted();
             long accepted = _session.CommandsAccepted;
             long acceptedMax = accepted + InputPacer.CommandsMax(backlog);
-            // Again when it stopped for its output alone. Of a client that does not read its replies nothing more is taken.
+            // Repeat if the session stopped only to flush its output. Consume no more input from a client that is not
+            // reading its replies.
             do
             {
                 if (_sender.IsBehind)
@@ -462,14 +496,15 @@ internal sealed class ClientConnection : IRequestSource
         }
         Interlocked.Add(ref _inputBytes, length - bytes.Length);
         Volatile.Write(ref _unreadBytes, bytes.Length);
-        Volatile.Write(ref _reads, _reads + 1); // nobody else writes it
+        Volatile.Write(ref _reads, _reads + 1); // Only the reader writes this field.
         if (dispatched > 0)
             _dispatch.Pump(dispatched);
         return null;
     }
 
     /// <summary>
-    /// Under the lock. The budget wakes the reader under the locks of others, so the reader continues later.
+    /// Waits for room in the client memory budget. The caller must hold the lock. The reader resumes asynchronously,
+    /// because the budget signals it while other connections' locks are held.
     /// </summary>
     private Task WhenAdmitted()
     {
@@ -479,7 +514,10 @@ internal sealed class ClientConnection : IRequestSource
         return admitted.Task.WaitAsync(_ending.Token);
     }
 
-    /// <summary>Under the lock. The reader continues on the same loop, which then holds no lock.</summary>
+    /// <summary>
+    /// Waits in the event loop's queue of deferred input. The caller must hold the lock. The reader resumes on the same
+    /// loop, with no lock held.
+    /// </summary>
     private Task WhenTurnComes(InputBacklog backlog, long inputBytes)
     {
         var turn = new TaskCompletionSource();
@@ -503,7 +541,10 @@ internal sealed class ClientConnection : IRequestSource
         _waitsForAdmission = false;
     }
 
-    /// <summary>Drops the input of a client that has left, because it would otherwise trickle in for minutes.</summary>
+    /// <summary>
+    /// Waits out a rate-limit pause. Drops the input of a client that has disconnected, because it would otherwise
+    /// trickle in for minutes.
+    /// </summary>
     private async Task WhenPauseIsOver(long micros)
     {
         if (_sender.HasEnded)
@@ -525,7 +566,10 @@ internal sealed class ClientConnection : IRequestSource
             ThreadPool.UnsafeQueueUserWorkItem(static waiting => waiting.SetResult(), admitted, preferLocal: false);
     }
 
-    /// <summary>For the timer thread, which must not wait for a busy connection.</summary>
+    /// <summary>
+    /// Updates the memory accounting if the lock is free. The timer thread calls this, and must not wait for a busy
+    /// connection.
+    /// </summary>
     private void UpdateAccount()
     {
         if (!_gate.TryEnter())
@@ -541,7 +585,10 @@ internal sealed class ClientConnection : IRequestSource
         }
     }
 
-    /// <summary>Under the lock, so that output keeps its order. A large buffer goes back to the pool; it grows again when needed.</summary>
+    /// <summary>
+    /// Sends the session's output, and returns a large buffer to the pool. The caller must hold the lock, to keep the
+    /// output in order.
+    /// </summary>
     private void SendOutput()
     {
         const int retainedBytesMax = 64 * 1024;
@@ -571,7 +618,10 @@ internal sealed class ClientConnection : IRequestSource
         Finish();
     }
 
-    /// <summary>Completes when the session takes many commands again and the client reads; or when all of its commands are answered.</summary>
+    /// <summary>
+    /// Completes when the session has room for many more commands and the client is reading its replies or, if
+    /// <paramref name="all"/> is set, when every command is answered.
+    /// </summary>
     private Task WhenRested(bool all)
     {
         lock (_gate)
@@ -585,10 +635,11 @@ internal sealed class ClientConnection : IRequestSource
     }
 
     private bool IsRested => _waitsForAll
-        ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsOnlyWaiting // who closed its side does not wait for a key any more, as in Redis
+        // As in Redis, a blocking command is abandoned when the client closes its side.
+        ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsOnlyWaiting
         : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.IsBehind;
 
-    /// <summary>Under the lock: who waits for rest, if it is there.</summary>
+    /// <summary>Returns the waiting reader if it can now resume, or null. The caller must hold the lock.</summary>
     private TaskCompletionSource? TakeReaderIfRested()
     {
         if (_whenRested is null || !IsRested)
@@ -598,7 +649,10 @@ internal sealed class ClientConnection : IRequestSource
         return reader;
     }
 
-    /// <summary>The client has read most of what waited for it. Whoever noticed may be in the middle of something: the reader goes on soon.</summary>
+    /// <summary>
+    /// Called when the client has read most of its pending output. The reader is resumed asynchronously, to avoid
+    /// reentering the caller.
+    /// </summary>
     private void OnCaughtUp()
     {
         if (EventLoop.Current is { } loop)
@@ -615,7 +669,10 @@ internal sealed class ClientConnection : IRequestSource
         reader?.TrySetResult();
     }
 
-    /// <summary>Outside the lock. On a loop the reader goes on here and now, as after a read; any other thread has work of its own to go on with.</summary>
+    /// <summary>
+    /// Resumes the reader: inline on an event loop, and otherwise on the thread pool, so that the calling thread is not
+    /// delayed. The caller must not hold the lock.
+    /// </summary>
     private static void LetGoOn(TaskCompletionSource reader)
     {
         if (EventLoop.Current is not null)

@@ -9,20 +9,25 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>The client connections of a node: finds the one that a reply is for, counts, and ends those that overstay.</summary>
+/// <summary>
+/// The client connections of a node. Routes replies to their connections, aggregates traffic statistics, and enforces
+/// timeouts.
+/// </summary>
 internal sealed class ClientRegistry : IReplySink
 {
     private readonly ConcurrentDictionary<long, ClientConnection> _clients = new();
     private long _received;
     private long _rejected;
-    private ClientTraffic _past = ClientTraffic.None; // of clients that left
+    private ClientTraffic _past = ClientTraffic.None; // The totals of closed connections.
     private ClientTraffic _atReset = ClientTraffic.None;
     private readonly Lock _leaving = new();
 
-    /// <summary>With the id of a client that has been closed.</summary>
+    /// <summary>Raised with a client's ID after its connection has closed.</summary>
     internal event Action<long>? Left;
 
-    /// <summary>Whether a client that sends nothing is not idle all the same: SQL computes for it.</summary>
+    /// <summary>
+    /// Returns whether a SQL statement is running for a client, which exempts the client from the idle timeout.
+    /// </summary>
     internal Func<long, bool> IsAtWork { get; set; } = static _ => false;
 
     internal int Count => _clients.Count;
@@ -35,7 +40,10 @@ internal sealed class ClientRegistry : IReplySink
 
     internal long OutputBytes => Traffic.OutputBytes;
 
-    /// <summary>Of all clients since the start. One that leaves meanwhile is counted once.</summary>
+    /// <summary>
+    /// The traffic of all clients since startup. The lock ensures that a client that disconnects concurrently is
+    /// counted exactly once.
+    /// </summary>
     internal ClientTraffic Traffic
     {
         get
@@ -50,12 +58,12 @@ internal sealed class ClientRegistry : IReplySink
         }
     }
 
-    /// <summary>Since <see cref="ResetStatistics"/>, or since the start.</summary>
+    /// <summary>The traffic since the last <see cref="ResetStatistics"/>, or since startup.</summary>
     internal ClientTraffic TrafficSinceReset => Traffic - Volatile.Read(ref _atReset);
 
     internal IReadOnlyList<ClientConnection> All => [.. _clients.Values.OrderBy(static client => client.Id)];
 
-    /// <summary>A number for a new connection; they are never given twice.</summary>
+    /// <summary>Returns the ID for a new connection. IDs are never reused.</summary>
     internal long NextId() => Interlocked.Increment(ref _received);
 
     internal void CountRejected() => Interlocked.Increment(ref _rejected);
@@ -72,7 +80,7 @@ internal sealed class ClientRegistry : IReplySink
         Left?.Invoke(client.Id);
     }
 
-    /// <summary>What INFO says of traffic begins anew; what /metrics says goes on rising.</summary>
+    /// <summary>Resets the traffic statistics in INFO. The counters in /metrics are not affected.</summary>
     internal void ResetStatistics() => Volatile.Write(ref _atReset, Traffic);
 
     internal bool End(long id, string reason)
@@ -83,20 +91,23 @@ internal sealed class ClientRegistry : IReplySink
         return true;
     }
 
-    /// <summary>Null when the client is gone or going.</summary>
+    /// <summary>Returns a client's session, or null if the connection is closed or closing.</summary>
     internal Session? FindSession(long id) =>
         _clients.TryGetValue(id, out ClientConnection? client) && client is { IsClosed: false, Session.CloseAfterOutput: false } ? client.Session : null;
 
     internal bool Unblock(long id, bool withError) => _clients.TryGetValue(id, out ClientConnection? client) && client.Unblock(withError);
 
-    /// <summary>What CLIENT PAUSE held goes on.</summary>
+    /// <summary>Resumes the commands that were waiting for CLIENT PAUSE to end.</summary>
     internal void EndPause()
     {
         foreach ((_, ClientConnection client) in _clients)
             client.EndPause();
     }
 
-    /// <summary>Hands an outbox's replies to their connections, runs of one connection together. Those of closed ones are dropped.</summary>
+    /// <summary>
+    /// Delivers a shard's replies, batching consecutive replies for the same connection. Replies for closed connections
+    /// are dropped.
+    /// </summary>
     public void Deliver(Outbox outbox, List<SessionReply> replies)
     {
         Instant now = HostClock.Now;
@@ -111,14 +122,20 @@ internal sealed class ClientRegistry : IReplySink
         }
     }
 
-    /// <summary>Ends clients that were idle too long (0: never), that take none of their replies, or whose command over a limit does not end.</summary>
+    /// <summary>
+    /// Disconnects clients that have been idle too long, have stopped reading their replies, or take too long to finish
+    /// an oversized command. An idle limit of 0 disables the idle check.
+    /// </summary>
     internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
     {
         foreach ((_, ClientConnection client) in _clients)
             client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
     }
 
-    /// <summary>Call it after <see cref="EndOverdue"/>, which finds the clients that write before they read.</summary>
+    /// <summary>
+    /// Divides the shared output memory among the clients that write a whole pipeline before reading. Call it after
+    /// <see cref="EndOverdue"/>, which detects those clients.
+    /// </summary>
     internal void DivideOutput(long sharedBytes)
     {
         List<ClientConnection> writers = [];
@@ -132,14 +149,19 @@ internal sealed class ClientRegistry : IReplySink
             client.AllowOutput(bytes);
     }
 
-    /// <summary>For all that are connected; later ones are opened with it.</summary>
+    /// <summary>
+    /// Applies new output limits to the existing connections. New connections receive the limits when they are opened.
+    /// </summary>
     internal void LimitOutput(OutputLimits limits)
     {
         foreach ((_, ClientConnection client) in _clients)
             client.LimitOutput(limits);
     }
 
-    /// <summary>Lets every client have the replies to what it already asked, for a bounded time, and ends those that remain.</summary>
+    /// <summary>
+    /// Stops reading from all clients, waits up to the timeout for their outstanding replies, and then aborts the
+    /// remaining connections.
+    /// </summary>
     internal async Task FinishAll(TimeSpan patience)
     {
         const int pollMs = 10;

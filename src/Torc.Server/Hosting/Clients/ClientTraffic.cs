@@ -1,13 +1,13 @@
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>What clients sent and got.</summary>
-/// <param name="Received">Connections.</param>
-/// <param name="Rejected">Those of them that were refused.</param>
-/// <param name="Commands">Those that ran.</param>
-/// <param name="InputBytes">Taken from clients.</param>
-/// <param name="OutputBytes">Replies.</param>
-/// <param name="Reads">Times that input came.</param>
-/// <param name="Writes">Times that output left.</param>
+/// <summary>Counters of client traffic.</summary>
+/// <param name="Received">The number of connections received.</param>
+/// <param name="Rejected">The number of connections refused.</param>
+/// <param name="Commands">The number of commands processed.</param>
+/// <param name="InputBytes">The bytes read from clients.</param>
+/// <param name="OutputBytes">The bytes written to clients.</param>
+/// <param name="Reads">The number of reads from connections.</param>
+/// <param name="Writes">The number of writes to connections.</param>
 internal sealed record ClientTraffic(long Received, long Rejected, long Commands, long InputBytes, long OutputBytes, long Reads, long Writes)
 {
     internal static readonly ClientTraffic None = new(0, 0, 0, 0, 0, 0, 0);

@@ -6,26 +6,34 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Who beyond this machine gets in without proving anything: what a node says of that, and whom protected mode keeps out.</summary>
-/// <param name="settings">As they are now.</param>
+/// <summary>
+/// Determines whether other machines can access the node without authentication. It produces the security warnings, and
+/// enforces protected mode.
+/// </summary>
+/// <param name="settings">Returns the current settings.</param>
 internal sealed class Exposure(Func<SettingValues> settings)
 {
-    /// <summary>Why a client is not taken, to follow the first word of an error.</summary>
+    /// <summary>The error message for a client that protected mode rejects, without the leading error code.</summary>
     internal const string Denial =
         "Torc is running in protected mode: no password is set, so it accepts only clients on its own machine. "
         + "On that machine, set a password with 'torc cli config set requirepass PASSWORD' and 'torc cli config "
         + "rewrite', or allow all clients with 'torc cli config set protected-mode no'";
 
-    /// <summary>Whether a client needs no password now. Set once the node is made.</summary>
+    /// <summary>
+    /// Returns whether clients can currently connect without a password. Set after the node is created.
+    /// </summary>
     internal Func<bool> IsOpen { get; set; } = static () => true;
 
-    /// <summary>A line for each kind of port that is open to others, with what mends it.</summary>
+    /// <summary>
+    /// Returns a warning, with its remedy, for each kind of port that other machines can reach without authentication.
+    /// </summary>
     internal IEnumerable<string> Warnings()
     {
         SettingValues now = settings();
         if (now.BindAddresses.FirstOrDefault(static address => !address.IsLoopback)?.Host is not { } bind)
             yield break;
-        bool areCertified = TlsSettings.ModeOf(now, TlsSettings.Clients) == TlsMode.Required && now.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes;
+        bool areCertified = TlsSettings.ModeOf(now, TlsSettings.Clients) == TlsMode.Required
+            && now.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes;
         if (IsOpen() && !areCertified)
         {
             string so = now.Get(TlsSettings.ProtectedMode) == SwitchChoice.On
@@ -43,7 +51,7 @@ internal sealed class Exposure(Func<SettingValues> settings)
         }
     }
 
-    /// <summary>Whether protected mode keeps a new client out.</summary>
+    /// <summary>Returns whether protected mode rejects a new client.</summary>
     internal bool Denies(ConnectionContext client) =>
         settings().Get(TlsSettings.ProtectedMode) == SwitchChoice.On
         && client.LocalEndPoint is not UnixDomainSocketEndPoint

@@ -8,17 +8,22 @@ using Torc.Sql;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>A client within the process, by which SQL and visitors over HTTP read and write. It is listed, judged and killed as any client is. One thread at a time calls.</summary>
+/// <summary>
+/// An in-process client connection, through which SQL statements and HTTP requests run commands. It appears in CLIENT
+/// LIST, and is subject to ACLs and CLIENT KILL like any other client. Only one thread may use it at a time.
+/// </summary>
 internal sealed class InnerConnection
 {
-    /// <summary>How soon a thread that waits notices a cancel.</summary>
+    /// <summary>How often a waiting thread checks for cancellation.</summary>
     internal const int PollMs = 20;
 
     private static readonly RespReplyLimits Limits = new() { BulkBytesMax = 512 << 20, ReplyBytesMax = 1L << 30, ValuesMax = 32 << 20 };
 
     private readonly CallerScheduler _scheduler = new();
     private readonly Pipe _commands;
-    private readonly Pipe _replies = new(new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 4 << 20, resumeWriterThreshold: 2 << 20, useSynchronizationContext: false));
+    private readonly Pipe _replies = new(new PipeOptions(
+        readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 4 << 20, resumeWriterThreshold: 2 << 20,
+        useSynchronizationContext: false));
     private readonly RespReplyReader _reader;
 
     internal InnerConnection(
@@ -52,7 +57,8 @@ internal sealed class InnerConnection
             Task<ReadResult> read = _replies.Reader.ReadAsync().AsTask();
             while (!read.Wait(PollMs))
             {
-                // From this thread, so that it cannot meet a later command. Of SQL's commands it ends only a scan.
+                // Cancel from the calling thread, so that the cancellation cannot hit a later command. Among the
+                // commands that SQL sends, only a scan can be interrupted.
                 if (isCancelled())
                     Client.Act(static session => session.Unblock(withError: true, HostClock.Now));
             }
@@ -61,7 +67,7 @@ internal sealed class InnerConnection
         return replies;
     }
 
-    /// <summary>One command, without a thread that waits for it.</summary>
+    /// <summary>Runs one command without blocking a thread.</summary>
     internal async Task<RespValue> CallAsync(ReadOnlyMemory<byte> command)
     {
         Send(command.Span);
@@ -69,7 +75,7 @@ internal sealed class InnerConnection
         for (int taken = 0; taken == 0;)
         {
             ReadResult read = await _replies.Reader.ReadAsync();
-            await Task.Yield(); // a reply comes on an event loop, under the client's lock
+            await Task.Yield(); // Leave the event loop, which delivers the reply under the client's lock.
             taken = Take(read, replies);
         }
         return replies[0];
@@ -83,7 +89,7 @@ internal sealed class InnerConnection
         _scheduler.Flush(_commands.Writer);
     }
 
-    /// <summary>How many of the replies were in what has come.</summary>
+    /// <summary>Parses the replies that have arrived, and returns their number.</summary>
     private int Take(ReadResult read, Span<RespValue> replies)
     {
         ReadOnlySequence<byte> bytes = read.Buffer;
@@ -122,11 +128,14 @@ internal sealed class InnerConnection
     {
         public override void Abort(ConnectionAbortedException abortReason)
         {
-            // No socket is there to close.
+            // There is no socket to close.
         }
     }
 
-    /// <summary>Commands are taken on the thread that wrote them. Whoever else wakes their reader may hold a client's lock.</summary>
+    /// <summary>
+    /// Runs the connection's reader inline on the thread that wrote the commands. Any other wake-up goes to the thread
+    /// pool, because that thread may hold a client's lock.
+    /// </summary>
     private sealed class CallerScheduler : PipeScheduler
     {
         private int _caller;

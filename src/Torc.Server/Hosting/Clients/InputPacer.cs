@@ -9,7 +9,10 @@ namespace Torc.Server.Hosting.Clients;
 /// </summary>
 internal struct InputPacer
 {
-    /// <summary>Enough to make the socket calls cheap. More would only lengthen the wait for a turn.</summary>
+    /// <summary>
+    /// The commands that a connection may submit when its turn in the backlog comes. This amortizes the socket calls,
+    /// and more would only make the other connections wait longer.
+    /// </summary>
     internal const int CommandsPerTurn = 256;
 
     /// <summary>Roughly what replication adds to the size of a command.</summary>
@@ -33,7 +36,10 @@ internal struct InputPacer
     internal static int CommandsMax(InputBacklog? backlog) =>
         backlog is { IsEmpty: false } ? CommandsPerTurn : int.MaxValue;
 
-    /// <summary>Turns use only half of the pipeline budget, so that their shares stay large.</summary>
+    /// <summary>
+    /// The limit on in-flight commands from backlogged connections. It is half of the node's budget for pipelined
+    /// commands, so that each connection's share of that budget stays large.
+    /// </summary>
     internal static int InFlightMax(int pipelinedCommandsMax) => Math.Max(pipelinedCommandsMax / 2, CommandsPerTurn);
 
     /// <summary>Returns true if the caller has to wait in the backlog before it offers this input again.</summary>
@@ -46,7 +52,9 @@ internal struct InputPacer
         return waits;
     }
 
-    /// <summary>The session has consumed input. A thread that is not an event loop has no backlog.</summary>
+    /// <summary>
+    /// Records that the session has consumed input. The backlog is null on threads other than event loops.
+    /// </summary>
     internal void OnTaken(InputBacklog? backlog, long bytes, long commands, bool isShareUsedUp)
     {
         long costBytes = bytes + (commands * CommandOverheadBytes);

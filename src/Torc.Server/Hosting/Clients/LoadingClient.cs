@@ -8,18 +8,27 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>A client that came before the node had read its data. Each command is answered with LOADING, and the connection stays: it is served when the node is ready.</summary>
-/// <param name="connection">Its.</param>
-/// <param name="isReady">Whether the node serves clients by now.</param>
-/// <param name="isOfCluster">A cluster client. Told CLUSTERDOWN, it asks another node, and this one again later. Its questions about the cluster itself are answered with LOADING.</param>
-/// <param name="isOfMemcached">A memcached client.</param>
+/// <summary>
+/// Serves a client that connects while the node is still loading its data. Commands get a LOADING error, and the
+/// connection stays open, so that it can be served normally once the node is ready.
+/// </summary>
+/// <param name="connection">The client's connection.</param>
+/// <param name="isReady">Returns whether the node is ready to serve clients.</param>
+/// <param name="isOfCluster">
+/// True for a Redis Cluster client. It gets CLUSTERDOWN instead, which makes it try another node and come back later.
+/// Its CLUSTER commands still get LOADING.
+/// </param>
+/// <param name="isOfMemcached">True for a memcached client.</param>
 internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, bool isOfCluster = false, bool isOfMemcached = false)
 {
     private readonly LoadingReplies _replies = new(isOfCluster);
     private readonly RespCommandReader _reader = new();
     private bool _isBroken;
 
-    /// <summary>Ends between two commands when the node is ready: true; false when the client is gone, or has to reconnect. Who waits for input is woken by cancelling the read.</summary>
+    /// <summary>
+    /// Answers commands until the node is ready, and then returns true at a command boundary. Returns false if the
+    /// client has disconnected or must reconnect. Cancel the pending read to make it check for readiness.
+    /// </summary>
     internal async Task<bool> Run()
     {
         using var command = new CommandBuffer();
@@ -48,7 +57,7 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or InvalidOperationException or ConnectionAbortedException)
         {
-            // It left.
+            // The client disconnected.
         }
         return false;
     }

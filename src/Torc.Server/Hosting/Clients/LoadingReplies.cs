@@ -14,7 +14,10 @@ internal sealed class LoadingReplies(bool isOfCluster)
 
     public static byte[] Loading { get; } = [.. "-LOADING Torc is loading its data; try again soon\r\n"u8];
 
-    /// <summary>As in Redis, MULTI is accepted. Its commands are refused even once the node is ready.</summary>
+    /// <summary>
+    /// Whether a MULTI is open. As in Redis, MULTI is accepted during loading. The commands in it are refused, even if
+    /// the node becomes ready before EXEC.
+    /// </summary>
     public bool IsInTransaction { get; private set; }
 
     /// <summary>

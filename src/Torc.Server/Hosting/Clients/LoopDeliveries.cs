@@ -8,21 +8,24 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>
-/// What a turn of the broker has for clients, brought to the event loops that serve them. A loop gets what is for its clients in the order of the turns, and a client
-/// all that a turn has for it in one piece.
+/// Passes the output of one pub/sub broker turn (a batch of inputs) to the event loops that serve its recipients. Each
+/// loop receives the turns in order, and each client receives all its deliveries of a turn in one call.
 /// </summary>
 internal sealed class LoopDeliveries(HostParts parts)
 {
     private const int KeptMax = 64;
     private const int KeptPlacesMax = 64 * 1024;
     private readonly Dictionary<EventLoop, LoopQueue> _queues = [];
-    private readonly List<Part> _parts = []; // of the turn
+    private readonly List<Part> _parts = []; // The current turn's batches, one per loop.
     private readonly ObjectPool<Part> _free = new(KeptMax);
     private long _turn;
 
     private IFatalErrorHandler Fate => parts.FatalErrors;
 
-    /// <summary>From one thread at a time. Takes the outbox over.</summary>
+    /// <summary>
+    /// Distributes a turn's output, and takes ownership of the outbox that contains it. Only one thread may call this
+    /// at a time.
+    /// </summary>
     internal void Send(Outbox outbox)
     {
         int place = 0;
@@ -55,7 +58,7 @@ internal sealed class LoopDeliveries(HostParts parts)
         return added;
     }
 
-    /// <summary>Parts that were posted to a loop and have not run.</summary>
+    /// <summary>Counts the batches that were posted to a loop and have not run yet.</summary>
     private sealed class LoopQueue
     {
         internal int Waiting;
@@ -74,10 +77,12 @@ internal sealed class LoopDeliveries(HostParts parts)
         }
     }
 
-    /// <summary>Of one turn, what is for the clients of one loop. Used again.</summary>
+    /// <summary>The deliveries of one turn for the clients of one loop. Instances are pooled.</summary>
     private sealed class Part : IRoundWork
     {
-        private readonly List<(int Delivery, int Next)> _places = []; // in the outbox, each with the place here of the next one for the same client, or 0
+        // A linked list per client: the delivery's index in the outbox, and the index of the client's next entry, or 0
+        // at the end.
+        private readonly List<(int Delivery, int Next)> _places = [];
         private readonly List<(ClientConnection Client, int First)> _clients = [];
         private readonly List<Delivery> _together = [];
         private LoopDeliveries? _owner;

@@ -7,15 +7,19 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>
-/// The feature of a connection that came to the port for memcached clients. It is taken, counted and ended as any client's is; only the words differ
-/// (<see cref="Torc.Commands.Memcached.MemcachedSession"/>).
+/// A connection feature that marks connections to the memcached port. They are accepted, counted and closed like any
+/// other client's, and differ only in their protocol (<see cref="Torc.Commands.Memcached.MemcachedSession"/>).
 /// </summary>
 internal sealed class MemcachedPort
 {
     private const string ServerError = "SERVER_ERROR ";
     private static readonly MemcachedPort Feature = new();
 
-    internal static TlsPort Tls { get; } = TlsPort.Clients with { Name = "memcached", Refusal = static reason => ServerError + TlsPort.Clients.Refusal(reason)[1..] };
+    internal static TlsPort Tls { get; } = TlsPort.Clients with
+    {
+        Name = "memcached",
+        Refusal = static reason => ServerError + TlsPort.Clients.Refusal(reason)[1..]
+    };
 
     internal static byte[] TooMany { get; } = Encoding.ASCII.GetBytes(MemcachedErrors.TooManyClients + "\r\n");
 
@@ -27,10 +31,15 @@ internal sealed class MemcachedPort
 
     internal static bool Has(ConnectionContext connection) => connection.Features.Get<MemcachedPort>() is not null;
 
-    /// <summary>An error of RESP, with its sign and its end, as this connection's client understands one.</summary>
+    /// <summary>
+    /// Converts an encoded RESP error, including its leading dash and CRLF, to the connection's protocol.
+    /// </summary>
     internal static byte[] InItsWords(ConnectionContext connection, byte[] error) => Has(connection) ? Reworded(error) : error;
 
-    /// <summary>Answers each request that wants an answer with the same error of RESP. False: the connection is to be closed.</summary>
+    /// <summary>
+    /// Answers each request that expects a reply with the given RESP error, converted for memcached. Returns false if
+    /// the connection must be closed.
+    /// </summary>
     internal static bool TryRefuseAll(MemcachedReader reader, ReadOnlySpan<byte> input, byte[] error, ByteWriter replies)
     {
         while (reader.TryRead(ref input, valueBytesMax: 0))

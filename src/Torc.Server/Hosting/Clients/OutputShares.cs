@@ -2,8 +2,8 @@
 // node has taken all of its commands, so equal shares could leave every one of them stuck. The client with the most
 // unread output is therefore exempt, and has only its own limit. When it has read its replies, the next takes over.
 //
-// One program may write to several connections before it reads any. So the next client is also exempt while those
-// before it stand still, until their output has used up the memory for that.
+// One program may write to several connections before it reads any. The next client is therefore also exempt while
+// those before it are stalled, up to a limit on their combined output.
 
 using Torc.Server.Platform.Sockets;
 
@@ -11,15 +11,18 @@ namespace Torc.Server.Hosting.Clients;
 
 internal static class OutputShares
 {
-    /// <summary>The output of exempt clients that stand still may be this multiple of the shared memory.</summary>
+    /// <summary>The combined output of stalled exempt clients may reach this multiple of the shared memory.</summary>
     private const int StillFactor = 4;
 
     /// <param name="Bytes">The output that a client has not read.</param>
-    /// <param name="IsStill">It has output, and has neither read nor added any although it could have.</param>
+    /// <param name="IsStill">
+    /// Whether the client has unread output, and since the last sample has neither read it nor sent more commands,
+    /// although it was allowed to.
+    /// </param>
     internal readonly record struct Unread(long Bytes, bool IsStill = false);
 
     /// <summary>Returns how much output each client may have before the node stops reading its commands.</summary>
-    /// <param name="clients">Their output now.</param>
+    /// <param name="clients">The current unread output of each client.</param>
     /// <param name="sharedBytes">The memory for all clients that are not exempt.</param>
     internal static long[] Divide(Unread[] clients, long sharedBytes)
     {

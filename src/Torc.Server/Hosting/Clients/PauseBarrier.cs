@@ -3,9 +3,14 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Where clients of all protocols wait while <see cref="PauseRecovery"/> holds them back.</summary>
-/// <param name="recovery">The node's.</param>
-/// <param name="stopping">Opens the barrier for good, because a node that stops has no more ticks.</param>
+/// <summary>
+/// Makes clients of all protocols wait after the process was suspended, until <see cref="PauseRecovery"/> allows the
+/// node to serve them again.
+/// </summary>
+/// <param name="recovery">The node's pause recovery state.</param>
+/// <param name="stopping">
+/// Opens the barrier permanently, because a stopping node no longer runs the ticks that would open it.
+/// </param>
 internal sealed class PauseBarrier(PauseRecovery recovery, CancellationToken stopping)
 {
     private const int PollMs = 5;
@@ -13,12 +18,15 @@ internal sealed class PauseBarrier(PauseRecovery recovery, CancellationToken sto
     private readonly Lock _gate = new();
     private Task _polling = Task.CompletedTask;
 
-    /// <summary>Reads the clock instead of using the time of the round, because a pause can begin mid-round.</summary>
+    /// <summary>
+    /// Whether clients may be served. Reads the clock instead of the event loop's cached time, because a pause can
+    /// begin in the middle of an iteration.
+    /// </summary>
     internal bool IsOpen => recovery.MayServe(HostClock.MonotonicMicros) || stopping.IsCancellationRequested;
 
     internal long ResumedMicros => recovery.ResumedMicros;
 
-    /// <summary>All waiting clients share one timer.</summary>
+    /// <summary>Completes when the barrier is open. All waiting clients share one timer.</summary>
     internal Task WhenOpen()
     {
         if (IsOpen)

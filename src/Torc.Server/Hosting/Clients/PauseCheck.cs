@@ -16,9 +16,11 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Belongs to the reader of one connection.</summary>
-/// <param name="barrier">The node's.</param>
-/// <param name="connection">The connection's features. One within the process has no socket, and only waits.</param>
+/// <summary>The check for one connection. Only that connection's reader uses it.</summary>
+/// <param name="barrier">The barrier at which the node's clients wait after a pause.</param>
+/// <param name="connection">
+/// The connection's features. An in-process connection has no socket, so its input is delayed but never dropped.
+/// </param>
 internal sealed class PauseCheck(PauseBarrier barrier, IFeatureCollection connection)
 {
     // Linux's TCP_INFO option and the start of its struct tcp_info; see tcp(7).
@@ -34,7 +36,10 @@ internal sealed class PauseCheck(PauseBarrier barrier, IFeatureCollection connec
     /// <summary>The node was paused since the last check: call <see cref="WaitAndAdmit"/> before using input.</summary>
     internal bool IsDue => !barrier.IsOpen || barrier.ResumedMicros != _checkedResumeMicros;
 
-    /// <summary>Waits until the node serves clients again. False: drop the input and end the connection.</summary>
+    /// <summary>
+    /// Waits until the node serves clients again. Returns false if the caller must drop the input and close the
+    /// connection.
+    /// </summary>
     internal async Task<bool> WaitAndAdmit(CancellationToken cancelled)
     {
         long readMicros = HostClock.MonotonicMicros;

@@ -5,10 +5,11 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>Brings a connection's requests to the shards and to the broker of the node.</summary>
+/// <summary>Dispatches a connection's requests to the node's shards and to its pub/sub broker.</summary>
 internal sealed class RequestDispatch(ClientConnection client, Session session, ShardHost[] shards, BrokerHost broker)
 {
-    // The connection keeps these even if another loop continues its reading, so that its requests stay in order.
+    // The staging queues of the first event loop, one per shard. The connection keeps using them even if another loop
+    // takes over its reading, so that its requests stay in order.
     private StagedRequests[]? _staged;
 
     /// <summary>
@@ -28,7 +29,10 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
         }
     }
 
-    /// <summary>Under the client's lock: puts the session's requests into the queues of their shards; how many there were. The broker gets its own besides.</summary>
+    /// <summary>
+    /// Adds the session's requests to their shards' queues, and returns their number. Also queues the broker's
+    /// requests, which are not counted. The caller must hold the client's lock.
+    /// </summary>
     internal int Queue()
     {
         int queued = 0;
@@ -72,7 +76,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
             batch.Return();
     }
 
-    /// <summary>Outside the lock: lets the shards run what they were given.</summary>
+    /// <summary>Lets the shards run the queued requests. The caller must not hold the client's lock.</summary>
     internal void Pump(int requests)
     {
         foreach (ShardHost shard in shards)

@@ -10,10 +10,13 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Hosting.Clients;
 
-/// <summary>What a running node does for a new client; absent while the node starts and while it stops.</summary>
+/// <summary>Creates the session and connection object for a new client of a running node.</summary>
 internal delegate ClientConnection ClientOpener(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster);
 
-/// <summary>Takes new client connections, of all ports for clients: refuses those over the limit and those that protected mode keeps out with an error, answers early ones with LOADING, and serves the others.</summary>
+/// <summary>
+/// Handles new connections on all client ports. It sends an error to clients that exceed the connection limit or that
+/// protected mode rejects, answers with LOADING until the node is ready, and serves all others.
+/// </summary>
 internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax, Exposure exposure, DescriptorBudget shares, ILogger log)
 {
     private static readonly byte[] TooMany = "-ERR max number of clients reached\r\n"u8.ToArray();
@@ -25,14 +28,14 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     private PauseBarrier? _barrier;
     private volatile bool _isStopping;
 
-    /// <summary>Whom the ports for clients take.</summary>
+    /// <summary>The connection limit that the client ports share.</summary>
     internal ConnectionLimit Limit { get; } = new(shares.Clients + DescriptorBudget.Farewells, TooMany);
 
     internal bool IsStarted => _open is not null;
 
     internal bool IsStopping => _isStopping;
 
-    /// <summary>From now on clients are served, those that came too early included.</summary>
+    /// <summary>Starts serving clients, including those that connected during loading.</summary>
     internal void Start(ClientOpener open, PauseBarrier barrier)
     {
         _barrier = barrier;
@@ -41,18 +44,18 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             connection.Transport.Input.CancelPendingRead();
     }
 
-    /// <summary>From now on nobody is served any more.</summary>
+    /// <summary>Rejects new clients from now on.</summary>
     internal void Stop() => _isStopping = true;
 
-    /// <summary>Why no client can be taken just now; null when one can.</summary>
+    /// <summary>The reason why new clients cannot be accepted, or null if they can.</summary>
     internal string? Problem => clients.Count >= ClientsMax
         ? $"no more clients are accepted: {clients.Count} are connected, which is the most that maxclients and the "
         + "open file limit allow"
         : Limit.Problem.Length > 0 ? $"cannot accept client connections: {Limit.Problem}"
         : null;
 
-    /// <param name="connection">A new one.</param>
-    /// <param name="isOfCluster">It came to the port for cluster clients.</param>
+    /// <param name="connection">The new connection.</param>
+    /// <param name="isOfCluster">Whether it arrived on the port for Redis Cluster clients.</param>
     internal async Task OnConnected(ConnectionContext connection, bool isOfCluster)
     {
         long id = clients.NextId();
@@ -88,10 +91,10 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         }
     }
 
-    /// <summary>Protected mode keeps a new client out, which is counted.</summary>
+    /// <summary>Returns whether protected mode rejects a new client, and counts the rejection.</summary>
     internal bool Denies(ConnectionContext connection) => Counted(exposure.Denies(connection));
 
-    /// <summary>A new client is one too many, which is counted.</summary>
+    /// <summary>Returns whether a new client would exceed the connection limit, and counts the rejection.</summary>
     internal bool HasNoRoom() => Counted(clients.Count >= ClientsMax);
 
     private bool Counted(bool isRejected)
@@ -103,7 +106,9 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
 
     private int ClientsMax => Math.Min(clientsMax(), shares.ClientsBeside(LibcFile.OpenCount));
 
-    /// <summary>True: the node serves clients by now, and this one is still there.</summary>
+    /// <summary>
+    /// Serves a client during loading. Returns true once the node is ready, or false if the connection has ended.
+    /// </summary>
     private async Task<bool> ServeEarly(ConnectionContext connection, long id, bool isOfCluster)
     {
         _early[id] = connection;

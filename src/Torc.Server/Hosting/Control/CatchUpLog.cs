@@ -6,7 +6,10 @@ using Torc.Server.Platform.Logging;
 
 namespace Torc.Server.Hosting.Control;
 
-/// <summary>Logs when this node starts and finishes catching up. Called from the control plane's turns only.</summary>
+/// <summary>
+/// Logs when this node's replicas start and finish catching up with their peers. Only the control plane calls it, so it
+/// needs no lock.
+/// </summary>
 internal sealed class CatchUpLog(ILogger log)
 {
     private const long CheckIntervalMicros = 1_000 * Instant.MicrosPerMs;
@@ -15,7 +18,7 @@ internal sealed class CatchUpLog(ILogger log)
     private long? _startedMicros;
 
     /// <param name="node">This node.</param>
-    /// <param name="hadMap">Its data directory contained a cluster map at the start.</param>
+    /// <param name="hadMap">Whether the node's data directory contained a cluster map at startup.</param>
     /// <param name="nowMicros">The monotonic clock.</param>
     internal void Tick(TorcNode node, bool hadMap, long nowMicros)
     {

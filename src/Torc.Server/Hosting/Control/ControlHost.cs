@@ -22,8 +22,9 @@ internal enum ControlWorkKind
 internal readonly record struct ControlWork(ControlWorkKind Kind, ushort Node = 0, object? Subject = null);
 
 /// <summary>
-/// Runs the node's control plane for real: turns one at a time, effects outside them, and every new view handed to all
-/// shards in order. New maps and votes are made durable one after another, on a thread of the pool, and told to the control plane afterwards.
+/// Drives the node's control plane. It handles one input at a time (a turn), performs the resulting I/O afterward, and
+/// publishes each new cluster view to all shards in order. New cluster maps and votes are persisted sequentially on the
+/// thread pool, and the control plane is notified when each is durable.
 /// </summary>
 internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMap> saveMap, Action<AcceptorState> saveVote) : SerialExecutor<ControlWork>
 {
@@ -39,7 +40,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     private int _persisting;
     private long _requests;
 
-    /// <summary>Gives the shards the view as it is, and the control plane its first turn.</summary>
+    /// <summary>Publishes the current view to the shards, and starts the control plane.</summary>
     internal void Start(ShardHost[] shards)
     {
         _shards = shards;
@@ -47,7 +48,9 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         Turn(static (control, now, outbox) => control.Start(now, outbox));
     }
 
-    /// <summary>From now on links are opened to whom the control plane wants, with its next turn.</summary>
+    /// <summary>
+    /// Enables outgoing connections to the peers that the control plane selects, starting with its next turn.
+    /// </summary>
     internal void Dial(PeerDialers dialers) => Volatile.Write(ref _dialers, dialers);
 
     internal void OnLinkNeeded(ushort node)
@@ -74,10 +77,12 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         Pump();
     }
 
-    /// <summary>The number of the last request that was handed over; 0 without any.</summary>
+    /// <summary>The number of the last operator request that was submitted, or 0 if there was none.</summary>
     internal long LastRequest => Interlocked.Read(ref _requests);
 
-    /// <summary>Hands an operator's request to the control plane; the number under which its reports tell the outcome.</summary>
+    /// <summary>
+    /// Submits an operator's request to the control plane. Returns the number under which its outcome will be reported.
+    /// </summary>
     internal long Ask(OperatorRequest wish)
     {
         long number = Interlocked.Increment(ref _requests);
@@ -86,21 +91,24 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         return number;
     }
 
-    /// <summary>A peer remembers more of this node's log than was found at this start.</summary>
+    /// <summary>
+    /// Reports that this node's log was rolled back: a peer has seen a later log position than the one recovered at
+    /// startup.
+    /// </summary>
     internal void OnLogWentBack(string detail)
     {
         Add(new ControlWork(ControlWorkKind.LogWentBack, Subject: detail));
         Pump();
     }
 
-    /// <summary>Another process runs with a copy of this node's data directory.</summary>
+    /// <summary>Reports that another process is running with a copy of this node's data directory.</summary>
     internal void OnReplaced(string detail)
     {
         Add(new ControlWork(ControlWorkKind.Replaced, Subject: detail));
         Pump();
     }
 
-    /// <summary>Tells the peers that this node is about to end.</summary>
+    /// <summary>Notifies the peers that this node is shutting down.</summary>
     internal void BeginStopping()
     {
         Add(new ControlWork(ControlWorkKind.Stop));
@@ -195,7 +203,10 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         }
     }
 
-    /// <summary>Forming a cluster must not hear an older run of a peer after a newer one, so frames of a replaced link are dropped.</summary>
+    /// <summary>
+    /// Passes a frame's control messages to the control plane. Frames from a replaced link are dropped, because cluster
+    /// formation must not see messages from a peer's old process after those from its new one.
+    /// </summary>
     private void RunFrame(ControlPlane control, ReceivedFrame frame, Instant now, Outbox outbox)
     {
         var reader = new PeerMessageReader(frame.Messages);

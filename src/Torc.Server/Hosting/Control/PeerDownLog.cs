@@ -6,9 +6,9 @@ using Torc.Server.Platform.Logging;
 namespace Torc.Server.Hosting.Control;
 
 /// <summary>
-/// Logs why a peer is considered down. The control plane runs a turn with every tick, so a long gap between two turns
-/// means that this process did not run. Peers that seem down right after such a pause are not to blame for it.
-/// Called from the turns of the control plane only.
+/// Logs why a peer is considered down. The control plane handles one input per turn, including every timer tick, so a
+/// long gap between two turns means that this process was paused. Peers that seem down right after such a pause are not
+/// blamed for it. Only the control plane's turns call this class.
 /// </summary>
 internal sealed class PeerDownLog(ILogger log)
 {

@@ -1,11 +1,11 @@
-// The logical clock by which a restore cuts all logs (docs/internals/formats/backup.md).
+// The logical clock that lets a restore cut all logs at a consistent point (docs/internals/formats/backup.md).
 //
-// Its value is the latest wall-clock millisecond that this node has read or has heard from a peer. All shards share it,
-// and a link sends it ahead of other frames. An effect therefore never has an earlier time than its cause, and the
-// turns below any one value form a state that the cluster could have been in. Row versions cannot serve as this clock,
-// because votes and ballots carry none.
+// Its value is the latest wall-clock millisecond that this node has read or has received from a peer. All shards share
+// it, and a link sends it ahead of other frames. An effect therefore never has an earlier time than its cause, and the
+// log records below any one value form a state that the cluster could have been in. Row versions cannot serve as this
+// clock, because votes and ballots carry none.
 //
-// Only a node that is archiving or cutting a backup reads it. Otherwise the value stands still and nothing is sent.
+// Only a node that is archiving or taking a backup reads it. Otherwise the value does not advance and nothing is sent.
 
 using Torc.Core.Maps;
 using Torc.Node;
@@ -53,7 +53,8 @@ internal sealed class CausalClock(Func<long> wallMs, Func<long> skewMsMax, Func<
             long current = Volatile.Read(ref _timeMs);
             if (timeMs == current)
                 return current;
-            long nowMs = wallMs(); // after the time, so that a paused thread does not mistake it for the future
+            // Read after _timeMs, so that a paused thread does not mistake that value for a future time.
+            long nowMs = wallMs();
             long next = Math.Max(IfPlausible(current, nowMs), IfPlausible(timeMs, nowMs));
             if (next == current || Interlocked.CompareExchange(ref _timeMs, next, current) == current)
                 return next;

@@ -1,29 +1,39 @@
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// Two nodes that open a connection to each other at the same moment need one link, and the same one. If each let the one that it saw last replace the other, each could end what its
-/// peer keeps, and neither would have a link. So the node with the lower id decides: what it has greeted by itself goes on, and what the peer opened meanwhile is closed before it is
-/// answered. The other node takes whatever is answered, as nodes do that know nothing of this.
+/// Breaks the tie when two nodes connect to each other simultaneously, so that both keep the same connection. If each
+/// kept the connection that it saw last, each could close the one that its peer kept, leaving no link.
+/// The node with the lower ID decides: once it has sent its greeting (the first handshake message), it closes incoming
+/// connections from that peer without answering. The other node accepts whichever connection is answered, which is also
+/// how versions without this rule behave.
 /// </summary>
-/// <param name="isLinked">Whether there is a link with a node.</param>
+/// <param name="isLinked">Returns whether a link to the given node is open.</param>
 internal sealed class CrossedLinks(Func<ushort, bool> isLinked)
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<ushort> _greeted = []; // by this node, on connections that it opened
-    private readonly HashSet<ushort> _answered = []; // on connections that they opened
+    private readonly HashSet<ushort> _greeted = []; // Peers with an outgoing handshake in progress.
+    private readonly HashSet<ushort> _answered = []; // Peers whose incoming handshake this node has accepted.
 
-    /// <summary>Before this node greets a peer that it dialled. False: the peer has opened a link meanwhile. Otherwise <see cref="End"/> has to follow.</summary>
+    /// <summary>
+    /// Call before greeting a dialed peer. Returns false if the peer has connected first. After a true result, the
+    /// caller must call <see cref="End"/>.
+    /// </summary>
     internal bool TryGreet(ushort self, ushort peer)
     {
         lock (_gate)
             return !isLinked(peer) && (self > peer || (!_answered.Contains(peer) && _greeted.Add(peer)));
     }
 
-    /// <summary>Before this node answers a peer that dialled. False: it is to be closed.</summary>
+    /// <summary>Call before answering an incoming handshake. Returns false if the connection must be closed.</summary>
     /// <param name="self">This node.</param>
-    /// <param name="peer">Who it says it is.</param>
-    /// <param name="isLast">To the peer the link is open with this answer. Then <see cref="End"/> has to follow.</param>
-    /// <param name="isLate">Whether a link has overtaken this greeting. Replacing that link would lose frames.</param>
+    /// <param name="peer">The node ID that the peer claims.</param>
+    /// <param name="isLast">
+    /// Whether this answer completes the handshake for the peer. If so, the caller must call <see cref="End"/> after a
+    /// true result.
+    /// </param>
+    /// <param name="isLate">
+    /// Returns whether another link has opened since this greeting was sent. Replacing that link would lose frames.
+    /// </param>
     internal bool TryAnswer(ushort self, ushort peer, bool isLast, Func<bool>? isLate = null)
     {
         lock (_gate)
@@ -40,7 +50,7 @@ internal sealed class CrossedLinks(Func<ushort, bool> isLinked)
         }
     }
 
-    /// <summary>The connection became a link, or nothing.</summary>
+    /// <summary>Records that a handshake has finished, whether or not it produced a link.</summary>
     internal void End(ushort peer, bool dialled)
     {
         lock (_gate)

@@ -3,7 +3,7 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Server.Hosting.Peers;
 
-/// <summary>What came of a piece of a link's bytes.</summary>
+/// <summary>The result of parsing the next bytes from a peer link.</summary>
 internal enum FrameOutcome
 {
     NeedMore,

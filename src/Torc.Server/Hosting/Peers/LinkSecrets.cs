@@ -4,18 +4,24 @@ using Torc.Node.Cluster.Links;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// The secrets of the cluster as they are now, and which of them this node proves first where it dials: while a secret is changed node by node, a peer may know
-/// the other one only.
+/// Provides the current cluster secrets, and remembers which to try first for each dialed address. While a secret is
+/// rotated node by node, a peer may know only one of them.
 /// </summary>
 internal sealed class LinkSecrets(Func<IReadOnlyList<string>> texts)
 {
-    /// <summary>Addresses that are remembered; with more, all are forgotten, which costs a connection each.</summary>
+    /// <summary>
+    /// The maximum number of remembered addresses. At the limit the table is cleared, which may cost one failed
+    /// connection per address.
+    /// </summary>
     private const int AddressesMax = 4096;
 
     private readonly ConcurrentDictionary<string, int> _refusals = new(StringComparer.Ordinal);
 
-    /// <summary>In order: to prove first, and to take as well. Empty when the cluster has none.</summary>
-    /// <param name="dialled">The address that this node dialled; empty when the peer did.</param>
+    /// <summary>
+    /// Returns the secret to authenticate with, followed by the others that are accepted. Empty if the cluster has no
+    /// secret.
+    /// </summary>
+    /// <param name="dialled">The address that this node dialed, or an empty string for an incoming connection.</param>
     internal IReadOnlyList<ClusterSecret> For(string dialled)
     {
         IReadOnlyList<string> known = texts();
@@ -23,8 +29,10 @@ internal sealed class LinkSecrets(Func<IReadOnlyList<string>> texts)
         return [.. known.Skip(first).Concat(known.Take(first)).Select(static text => new ClusterSecret(text))];
     }
 
-    /// <summary>The one that was proved there is not what the peer knows: the next connection tries the next one.</summary>
-    /// <returns>False when there is no other that was not tried.</returns>
+    /// <summary>
+    /// Records that the peer at an address rejected the secret, so that the next connection tries the next secret.
+    /// </summary>
+    /// <returns>False if all secrets have been tried.</returns>
     internal bool TryNext(string dialled)
     {
         if (_refusals.Count >= AddressesMax)

@@ -9,8 +9,8 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// Keeps a link open to one peer, or, when it is not known who is there, to whoever answers at an address: connects,
-/// greets, serves, and after an end tries again, at growing intervals with some randomness, for ever.
+/// Keeps a link open to one peer or, if the peer's ID is unknown, to any node at an address. It connects, performs the
+/// handshake and serves the link, and reconnects with exponential backoff and jitter until it is canceled.
 /// </summary>
 internal sealed class PeerDialer(
     ushort? peer, HostAndPort address, LoopTransport transport, PeerTls tls, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log)
@@ -25,7 +25,7 @@ internal sealed class PeerDialer(
         while (!cancelled.IsCancellationRequested)
         {
             long began = HostClock.MonotonicMicros;
-            // The peer may have dialled meanwhile.
+            // Do not dial if the peer has already connected to this node.
             string reason = peer is { } node && links.Of(node) is not null ? lastReason : await Once(cancelled);
             if (cancelled.IsCancellationRequested)
                 return;

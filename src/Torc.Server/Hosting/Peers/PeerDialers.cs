@@ -8,17 +8,21 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// One dialler for each node that the control plane wants a link with. One that is wanted no more dials no more; the link that it has stays until
-/// the control plane ends it.
+/// Runs one dialer for each node to which the control plane wants a link. When a node is no longer wanted, its dialer
+/// stops reconnecting, but an open link remains until the control plane closes it.
 /// </summary>
-internal sealed class PeerDialers(LoopTransport transport, PeerTls tls, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log, CancellationToken stopping)
+internal sealed class PeerDialers(
+    LoopTransport transport, PeerTls tls, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve,
+    ILogger log, CancellationToken stopping)
 {
     private readonly Dictionary<LinkTarget, CancellationTokenSource> _dialers = [];
     private readonly List<Task> _running = [];
     private readonly Lock _gate = new();
     private ImmutableArray<LinkTarget> _present = [];
 
-    /// <summary>Cheap when nothing changed. Any thread.</summary>
+    /// <summary>
+    /// Starts and stops dialers to match the targets. Thread-safe, and cheap if the targets have not changed.
+    /// </summary>
     internal void Follow(ImmutableArray<LinkTarget> targets)
     {
         lock (_gate)
@@ -38,7 +42,7 @@ internal sealed class PeerDialers(LoopTransport transport, PeerTls tls, PeerLink
         }
     }
 
-    /// <summary>Ends when every dialler has, after <c>stopping</c>.</summary>
+    /// <summary>Completes when all dialers have exited after <c>stopping</c> was canceled.</summary>
     internal Task WhenStopped()
     {
         lock (_gate)

@@ -6,19 +6,24 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Server.Hosting.Peers;
 
-/// <summary>A peer that this node does not talk to; the message says why in a few words.</summary>
+/// <summary>Thrown when a handshake with a peer is refused. The message gives the reason.</summary>
 internal sealed class PeerRefusedException(string message) : Exception(message);
 
-/// <summary>Opens a link for real: carries the bytes of a <see cref="LinkHandshake"/>, for a few seconds at most.</summary>
+/// <summary>Runs a <see cref="LinkHandshake"/> over a network connection, with a timeout.</summary>
 internal static class PeerHandshake
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     /// <param name="pipe">The new connection.</param>
-    /// <param name="handshake">This side of the opening.</param>
-    /// <param name="mayAnswer">Asked before each answer to a peer that has greeted, and told whether it is the last; false closes the connection without it. Null: always.</param>
-    /// <param name="cancelled">Ends the wait.</param>
-    internal static async Task<PeerGreeting> Greet(IDuplexPipe pipe, LinkHandshake handshake, Func<PeerGreeting, bool, bool>? mayAnswer, CancellationToken cancelled)
+    /// <param name="handshake">This node's handshake state machine.</param>
+    /// <param name="mayAnswer">
+    /// Called before each answer to the peer's greeting, with a flag for the final answer. Returning false closes the
+    /// connection without answering. If null, every answer is sent.
+    /// </param>
+    /// <param name="cancelled">Cancels the handshake.</param>
+    internal static async Task<PeerGreeting> Greet(
+        IDuplexPipe pipe, LinkHandshake handshake, Func<PeerGreeting, bool, bool>? mayAnswer,
+        CancellationToken cancelled)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         patience.CancelAfter(Patience);
@@ -44,7 +49,10 @@ internal static class PeerHandshake
         }
     }
 
-    /// <summary>What follows the handshake stays in the pipe: the first frames may be right behind it.</summary>
+    /// <summary>
+    /// Feeds input to the handshake. Bytes after the handshake stay in the pipe, because they belong to the first
+    /// frames.
+    /// </summary>
     private static LinkHandshakeOutcome Step(LinkHandshake handshake, in ReadOnlySequence<byte> input, ByteWriter output, out SequencePosition taken)
     {
         ReadOnlySequence<byte> first = input.Slice(0, Math.Min(input.Length, LinkHandshake.BytesMax));

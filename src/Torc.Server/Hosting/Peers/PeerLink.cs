@@ -9,24 +9,28 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// One open connection to a peer, used in both directions after both sides greeted. It ends at the first malformed frame,
-/// when the peer reads too slowly to keep the frames for it within bounds, and when nothing was heard for too long.
+/// A bidirectional connection to a peer that has completed its handshake. It closes on a malformed frame, when the peer
+/// reads so slowly that the send queue exceeds its limit, or when the peer is silent for too long.
 /// </summary>
 internal sealed class PeerLink : IDisposable
 {
-    /// <summary>Frames that may wait for one peer to take them; operations on it time out long before.</summary>
+    /// <summary>
+    /// The limit of the send queue for one peer. Operations that involve the peer time out long before it is reached.
+    /// </summary>
     internal const long WaitingBytesMax = 256L << 20;
 
-    /// <summary>Bytes of received frames that the shards have not finished; reading pauses above.</summary>
+    /// <summary>Reading pauses while more than this many received bytes are waiting to be processed.</summary>
     internal const long UnfinishedBytesMax = 64L << 20;
 
-    /// <summary>Under a low memory limit, the two are these parts of the limit instead.</summary>
+    /// <summary>Under a low memory limit, the two limits above are the memory limit divided by these numbers.</summary>
     private const int WaitingOneIn = 5, UnfinishedOneIn = 64;
 
-    /// <summary>The longest frame has to fit behind some others.</summary>
+    /// <summary>
+    /// The smallest send queue limit, which leaves room for a maximum-size frame behind other frames.
+    /// </summary>
     private const long WaitingBytesMin = PeerFrame.LengthMax + (8L << 20);
 
-    /// <summary>Longer than a handshake may take.</summary>
+    /// <summary>How long a link counts as recently opened. This exceeds the handshake timeout.</summary>
     private const long RecentMicros = 5_000_000;
 
     private readonly long _openedMicros = HostClock.MonotonicMicros;
@@ -59,10 +63,12 @@ internal sealed class PeerLink : IDisposable
 
     internal long OpenedWallMs { get; } = HostClock.Now.WallMs;
 
-    /// <summary>The peer's id, or the number of a guest's link.</summary>
+    /// <summary>The peer's node ID, or a locally assigned number if the peer is a guest.</summary>
     internal ushort Node { get; set; }
 
-    /// <summary>The peer is no member: nothing that it sends is for the shards.</summary>
+    /// <summary>
+    /// Whether the peer is a guest: a node that is not a cluster member, and whose messages never reach the shards.
+    /// </summary>
     internal bool IsGuest { get; }
 
     /// <summary>The clock whose time travels on this link. A guest's link has none.</summary>
@@ -79,7 +85,10 @@ internal sealed class PeerLink : IDisposable
     internal bool MayHaveOvertaken(PeerGreeting greeting, long nowMicros) =>
         greeting.Incarnation == Greeting.Incarnation && nowMicros - _openedMicros < RecentMicros;
 
-    /// <summary>Sends sealed frames; never waits. Frames for a link that ended are lost, as the network may lose them.</summary>
+    /// <summary>
+    /// Sends complete frames without blocking. If the link has closed, they are dropped, like any frames lost in the
+    /// network.
+    /// </summary>
     internal void Send(ReadOnlySpan<byte> frames)
     {
         if (Clock?.SharedMs is > 0 and long timeMs && timeMs != Volatile.Read(ref _sentTimeMs))
@@ -88,7 +97,10 @@ internal sealed class PeerLink : IDisposable
         _sender.Send(frames);
     }
 
-    /// <summary>The time counts as sent only once it is queued, so no other thread's frames overtake it.</summary>
+    /// <summary>
+    /// Sends the causal time. It is recorded as sent only after it is queued, so that no other thread's frames overtake
+    /// it.
+    /// </summary>
     private void SendTime(long timeMs)
     {
         Span<byte> frame = stackalloc byte[CausalTimeMessage.FrameBytes];
@@ -98,10 +110,12 @@ internal sealed class PeerLink : IDisposable
         Volatile.Write(ref _sentTimeMs, timeMs);
     }
 
-    /// <summary>Bytes of frames from the peer, and for it.</summary>
+    /// <summary>The bytes received from and sent to the peer.</summary>
     internal (long Input, long Output) Traffic => (Interlocked.Read(ref _inputBytes), Interlocked.Read(ref _outputBytes));
 
-    /// <summary>Ends the link; <see cref="Receive"/> returns soon after. The first reason counts.</summary>
+    /// <summary>
+    /// Closes the link, after which <see cref="Receive"/> returns. Only the first reason is recorded.
+    /// </summary>
     internal void End(string reason)
     {
         lock (_gate)
@@ -114,7 +128,7 @@ internal sealed class PeerLink : IDisposable
         _pipe.Input.CancelPendingRead();
     }
 
-    /// <summary>Reads frames and hands them on until the link ends; returns why.</summary>
+    /// <summary>Reads and dispatches frames until the link closes, and returns the reason for the close.</summary>
     internal async Task<string> Receive(Action<PeerLink, ByteWriter> onFrame)
     {
         try

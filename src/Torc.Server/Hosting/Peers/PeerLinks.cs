@@ -5,21 +5,25 @@ using Torc.Node.Cluster.Links;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// The open link to each peer, by node id, and to guests by the number that they get here. A newer link takes the place of an older one, which ends: the
-/// peer would not have opened it if it still had the other. Told the control plane about in order, link by link.
+/// The open links to peers, indexed by node ID. Guests (nodes that are not members) get a locally assigned number
+/// instead. A new link replaces and closes an older link to the same peer, because the peer would not have reconnected
+/// if the old link still worked. The control plane is notified of every open and close, in order.
 /// </summary>
 internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ushort, string> _endReasons = [];
     private Action<ushort, ReadOnlySpan<byte>>? _transmit;
-    private (long Input, long Output) _past; // of links that ended
-    private PeerLink?[] _links = new PeerLink?[GuestLinks.Max]; // replaced when it grows; GuestLinks.PlaceOf says what is where
+    private (long Input, long Output) _past; // The traffic of closed links.
+    // Copied when it grows. GuestLinks maps a node ID to its index.
+    private PeerLink?[] _links = new PeerLink?[GuestLinks.Max];
 
-    /// <summary>Links with members and with those that are to be.</summary>
+    /// <summary>The number of links to current and future members, excluding guests.</summary>
     internal int Open => All().Count(static link => !GuestLinks.IsGuest(link.Node));
 
-    /// <summary>Gets the frames for nodes without a link, which include those between this node's own shards.</summary>
+    /// <summary>
+    /// Receives the frames for nodes without a link, including the frames between this node's own shards.
+    /// </summary>
     internal Action<ushort, ReadOnlySpan<byte>>? Loopback { get; set; }
 
     /// <summary>Finds the queue for a peer whose link opens on demand.</summary>
@@ -35,7 +39,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         return place < links.Length ? Volatile.Read(ref links[place]) : null;
     }
 
-    /// <summary>Bytes from peers and for them, since the start.</summary>
+    /// <summary>The bytes received from and sent to all peers since startup.</summary>
     internal (long Input, long Output) Traffic
     {
         get
@@ -60,7 +64,10 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             .Select(static link => new LinkDescription(link.Node, link.OpenedWallMs, link.WaitingBytes)),
     ];
 
-    /// <summary>Sends a shard's frames. Without a link or a queue they are lost, and the request times out.</summary>
+    /// <summary>
+    /// Sends those of a shard's frames that need not wait for the log. If a peer has neither a link nor a queue, its
+    /// frames are dropped, and the request times out.
+    /// </summary>
     internal void SendImmediate(Outbox outbox)
     {
         for (int i = 0; i < outbox.ImmediateNodes.Count; i++)
@@ -109,6 +116,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             Loopback?.Invoke(node, frames);
     }
 
+    /// <summary>Sends the frames that were held back until the shard's log was durable.</summary>
     internal void SendGated(Outbox outbox)
     {
         for (int i = 0; i < outbox.GatedNodes.Count; i++)
@@ -118,7 +126,9 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         }
     }
 
-    /// <summary>Serves a link that was greeted until it ends; returns why it did.</summary>
+    /// <summary>
+    /// Registers a link whose handshake is complete, and serves it until it closes. Returns the reason for the close.
+    /// </summary>
     internal async Task<string> Serve(PeerLink link, Action<PeerLink, ByteWriter> onFrame)
     {
         lock (_gate)
@@ -154,7 +164,10 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         return reason;
     }
 
-    /// <summary>Ends links whose peer was silent for longer than a living one ever is.</summary>
+    /// <summary>
+    /// Closes the links whose peers have been silent for too long. Silence before the time that
+    /// <paramref name="excusedMicrosOf"/> returns for a peer is not counted.
+    /// </summary>
     internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> excusedMicrosOf)
     {
         foreach (PeerLink link in All())

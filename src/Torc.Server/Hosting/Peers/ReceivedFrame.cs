@@ -3,8 +3,8 @@ using Torc.Base;
 namespace Torc.Server.Hosting.Peers;
 
 /// <summary>
-/// The messages of one frame from a peer, on their way to the shards they address. Each addressee releases it once;
-/// the last one returns the memory and lets the link read on.
+/// A reference-counted frame from a peer, shared by the shards that its messages address. Each recipient releases it
+/// once. The last release frees the buffer and lets the link read more.
 /// </summary>
 internal sealed class ReceivedFrame(PeerLink? link, ushort from, ByteWriter messages, int messageCount, int addressees)
 {
@@ -15,7 +15,10 @@ internal sealed class ReceivedFrame(PeerLink? link, ushort from, ByteWriter mess
     /// <summary>The sender. A frame without a link comes from another shard of this node.</summary>
     internal ushort From => from;
 
-    /// <summary>False once a newer connection of the same peer has taken over: what the older one still carried is of the past.</summary>
+    /// <summary>
+    /// Returns false if the frame is stale, because its link has closed or a newer connection from the peer has
+    /// replaced it.
+    /// </summary>
     internal bool IsCurrent(PeerLinks links) => links.Of(From) == link;
 
     internal ReadOnlySpan<byte> Messages => messages.Written;

@@ -5,8 +5,8 @@ using Torc.Storage;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Threads that read records from disk for all shards, so that no thread that serves a shard waits for a disk. What may
-/// wait is bounded by the operations that a shard may have under way.
+/// Threads that read records from disk for all shards, so that a thread running a shard never blocks on the disk. The
+/// queue is bounded by the shards' limits on operations in flight.
 /// </summary>
 internal sealed class ColdReaders : IDisposable
 {
@@ -17,7 +17,8 @@ internal sealed class ColdReaders : IDisposable
     private const int BrakedMsMax = 100;
 
     private readonly MemoryBrake _brake;
-    private readonly Queue<(ShardHost Host, ColdRead Read)> _reads = new(); // its own lock: those who wait for it sleep, where the framework's queues spin first
+    // Also serves as its own lock. Waiting threads sleep at once, whereas .NET's blocking queues spin first.
+    private readonly Queue<(ShardHost Host, ColdRead Read)> _reads = new();
     private readonly Thread[] _threads;
     private readonly IFatalErrorHandler _fate;
     private readonly PromotionPacer _pacer = new();
@@ -44,10 +45,14 @@ internal sealed class ColdReaders : IDisposable
         }
     }
 
-    /// <summary>Reads, and tells the shard: at once what the system has in memory, the rest on a thread that may wait.</summary>
+    /// <summary>
+    /// Reads a record and notifies the shard. Data in the page cache is read inline, and other reads are queued for a
+    /// reader thread.
+    /// </summary>
     internal void Read(ShardHost host, ColdRead read)
     {
-        // A try that fails asks the disk for the record. That call has to wait when the disk has very many requests already, so it is not made then.
+        // A nonblocking read that misses the cache still starts disk I/O, and can block if the disk's queue is full.
+        // Skip the attempt when reads are backed up.
         if (Waiting < Threads && read.TryRunAtOnce())
         {
             host.OnColdRead(read);
@@ -62,7 +67,7 @@ internal sealed class ColdReaders : IDisposable
         }
     }
 
-    /// <summary>What was added before is read.</summary>
+    /// <summary>Finishes the queued reads and stops the threads.</summary>
     public void Dispose()
     {
         lock (_reads)
@@ -102,7 +107,7 @@ internal sealed class ColdReaders : IDisposable
             Thread.Sleep(1);
     }
 
-    /// <summary>Waits for a read; false: none will come.</summary>
+    /// <summary>Waits for the next read. Returns false when the queue is closed and empty.</summary>
     private bool TryTake([NotNullWhen(true)] out ShardHost? host, [NotNullWhen(true)] out ColdRead? read)
     {
         lock (_reads)

@@ -1,8 +1,8 @@
 // Decides how much of the .NET heap the data may take, so that the process never reaches the heap's limit.
 //
-// Large rows count their own size. Everything else on the heap, such as indexes and client buffers, is measured: it is
-// the least that the heap has held beside large rows since the last full collection, because anything more may be
-// garbage. Near the limit, the budget asks for a collection whenever that figure may be out of date.
+// Large rows track their own size. Everything else on the heap, such as indexes and client buffers, is estimated as the
+// minimum heap size, excluding large rows, since the last full collection, because anything above that may be garbage.
+// Near the limit, the budget requests a collection whenever the estimate may be out of date.
 
 namespace Torc.Server.Hosting.Shards;
 
@@ -13,10 +13,15 @@ internal sealed class HeapBudget(long limitBytes)
     private const int ReserveOneIn = 10;
     private const long ReserveBytesMin = 64L << 20;
 
-    /// <summary>Growth by this part of the limit calls for a new measurement.</summary>
+    /// <summary>
+    /// Growth by the limit divided by this number triggers a collection, which refreshes the estimate.
+    /// </summary>
     private const int UnmeasuredOneIn = 32;
 
-    /// <summary>Released memory shows only after a collection, and a full node allocates too little for one.</summary>
+    /// <summary>
+    /// The interval of forced collections near the limit. Freed memory shows only after a collection, and a full node
+    /// allocates too little to trigger one.
+    /// </summary>
     private const long CollectionIntervalMicros = 30_000_000;
 
     private readonly long _usableBytes =
@@ -27,10 +32,13 @@ internal sealed class HeapBudget(long limitBytes)
     private long _lastCollection;
     private long _lastCollectionMicros;
 
-    /// <summary>What the large rows of all shards may take.</summary>
+    /// <summary>The memory limit for the large rows of all shards.</summary>
     internal long LargeBytesMax => Math.Max(0, _usableBytes - _otherBytes);
 
-    /// <summary>What all indexes may take. It ignores passing peaks, because a rebuild is expensive.</summary>
+    /// <summary>
+    /// The memory limit for all indexes. It ignores temporary peaks in other memory, because rebuilding an index is
+    /// expensive.
+    /// </summary>
     internal long IndexBytesMax => Math.Clamp(_usableBytes - _largeBytes, 0, _usableBytes / 8 * 7);
 
     /// <summary>Whether large rows are close to <see cref="LargeBytesMax"/>.</summary>

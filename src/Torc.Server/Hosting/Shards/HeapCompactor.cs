@@ -17,7 +17,7 @@ internal sealed class HeapCompactor
 
     private const int OldGeneration = 2;
 
-    private Task<long> _compacting = Task.FromResult(0L); // gives the time from which the next may start
+    private Task<long> _compacting = Task.FromResult(0L); // The result is the earliest time for the next compaction.
 
     /// <summary>Starts a compaction on another thread, if one is allowed. Call it from one thread.</summary>
     internal void Request(long nowMicros)

@@ -1,4 +1,4 @@
-// Tells threads that are about to allocate large buffers when the process is above its memory limit.
+// Makes threads that are about to allocate large buffers wait while the process is above its memory limit.
 //
 // The stores give up memory a few ticks after something else has taken it (MemoryGovernor), and in that time clients
 // can make the process grow by a hundred megabytes. The brake bridges that gap. It is released if the excess lasts,
@@ -11,7 +11,10 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
 {
     internal const long HeldMicrosMax = 1_000_000;
 
-    /// <summary>A full node is often above its limit by less than this part of it.</summary>
+    /// <summary>
+    /// The brake tolerates an excess of the limit divided by this number, because a full node is often slightly above
+    /// its limit.
+    /// </summary>
     private const int ToleranceOneIn = 50;
 
     private const long MeasuredEveryBytes = 512 << 10;
@@ -34,7 +37,9 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
     }
 
     /// <summary>Whether the caller should wait. Thread-safe.</summary>
-    /// <param name="bytes">What the caller allocates. It decides how soon the process is measured again.</param>
+    /// <param name="bytes">
+    /// The size of the caller's allocation, which determines how soon resident memory is measured again.
+    /// </param>
     internal bool IsOn(long bytes)
     {
         if (!_isOn && Interlocked.Add(ref _unmeasuredBytes, bytes) < MeasuredEveryBytes)

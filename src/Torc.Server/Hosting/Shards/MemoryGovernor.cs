@@ -9,15 +9,19 @@ namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
 /// Enforces <c>maxmemory</c>. If the limit covers the whole process, the governor measures its resident memory on every
-/// tick, and gives the shards what is left (<see cref="MemoryShares"/>). Otherwise they get the entire limit.
-/// When the memory of the container or machine gets short, it enforces that limit in the same way.
-/// Evicted collections are garbage of the runtime's heap, which the runtime would collect only when that has doubled: so the governor has it collected sooner.
+/// tick, and gives the shards the remainder (<see cref="MemoryShares"/>). Otherwise they get the entire limit. When the
+/// container or machine runs low on memory, its limit is enforced in the same way.
+/// The governor also triggers garbage collections, because the runtime would not reclaim evicted values until the heap
+/// had doubled.
 /// </summary>
 internal sealed class MemoryGovernor(
     IReadOnlyList<Shard> shards, TransactionMemory transactions, LiveSettings settings, long segmentBytes,
     MemoryBrake brake, ILogger log)
 {
-    /// <summary>The heap is collected when it has grown by this part of the limit, one in so many, and not more often than so.</summary>
+    /// <summary>
+    /// A collection is triggered when the heap has grown by the limit divided by this number, subject to the minimum
+    /// growth and interval below.
+    /// </summary>
     private const int GarbageOneIn = 32;
     private const long GarbageBytesMin = 4L << 20;
     private const long CollectedApartMicros = 100_000;
@@ -44,12 +48,15 @@ internal sealed class MemoryGovernor(
     private long _warnedLimitBytes;
     private long _allocatedBytes;
     private int _looksWithoutRoom;
-    private bool _isMemoryShort; // it stays set, because enforcing the limit is what ends the shortage
+    private bool _isMemoryShort; // Never cleared, because the shortage would return without the limit.
 
-    /// <summary>Whether the stores have a limit in bytes. Read from anywhere.</summary>
+    /// <summary>Whether a memory limit is being enforced on the stores. May be read from any thread.</summary>
     internal bool IsEnforcing { get; private set; }
 
-    /// <summary>Call it at every tick interval, from one thread that does not wait for the shards.</summary>
+    /// <summary>
+    /// Measures memory and updates the limits. Call it at every tick interval, from one thread that does not wait for
+    /// the shards.
+    /// </summary>
     internal void Look()
     {
         var limits = new MemoryLimits(settings.Now, ProcessLimits.MemoryBytes);
@@ -64,7 +71,8 @@ internal sealed class MemoryGovernor(
         (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident + wanted, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
         {
-            shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory; // first, or a tick could evict for the new share
+            // Set this first, or a concurrent shard tick could evict keys to meet the new share.
+            shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory;
             shards[index].Store.Cache.LimitLoading(storesBytes / shards.Count);
             shards[index].Eviction.BytesMax = share;
         }
@@ -83,7 +91,10 @@ internal sealed class MemoryGovernor(
         return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
     }
 
-    /// <summary>Free heap is resident already, but a large buffer cannot use the gaps between small objects.</summary>
+    /// <summary>
+    /// Returns the free heap space that a large buffer can use without growing the process. This excludes the gaps
+    /// between small objects.
+    /// </summary>
     private static long ReusableBytes()
     {
         GCMemoryInfo heap = GC.GetGCMemoryInfo();
@@ -126,7 +137,8 @@ internal sealed class MemoryGovernor(
     }
 
     /// <summary>
-    /// Whether large buffers come and go. A node whose limit is simply too low gains nothing from compactions.
+    /// Whether the process has allocated heavily since the last compaction request. Without such churn the limit is
+    /// simply too low, and a compaction would not help.
     /// </summary>
     private bool HasAllocatedMuch()
     {

@@ -8,7 +8,10 @@ namespace Torc.Server.Hosting.Shards;
 /// <param name="AvailableBytes">The container's memory limit, or the machine's memory.</param>
 internal readonly record struct MemoryLimits(SettingValues Settings, long AvailableBytes)
 {
-    /// <summary>Recovery gets this part of the limit. The rest is for the runtime and the key directories.</summary>
+    /// <summary>
+    /// Recovery may use the limit divided by this number. The rest is for the runtime and the in-memory key
+    /// directories.
+    /// </summary>
     private const int RecoveryOneIn = 4;
 
     private const int EditedOneIn = 32;
@@ -21,7 +24,9 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// <summary>A full node is at its limit, so without this margin every large transaction would wait.</summary>
     private const int TransactionMarginPercent = 7;
 
-    /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
+    /// <summary>
+    /// Unless a byte limit is enforced, a disk-backed store may always keep this many whole segments in memory.
+    /// </summary>
     private const int SegmentsPerShardMin = 6;
 
     /// <summary>The limit that keeps the process within the available memory even if it is exceeded by 10%.</summary>
@@ -33,16 +38,20 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
         : ImpliedBytes;
 
     /// <summary>
-    /// What the stores may take together under <see cref="ImpliedBytes"/>, however little else is resident.
+    /// The most memory that all stores together may use under <see cref="ImpliedBytes"/>, even if little else is
+    /// resident.
     /// </summary>
-    /// <remarks>With files, key directories and large rows come on top of the records.</remarks>
+    /// <remarks>With disk storage, the key directories and large rows are in addition to the cached records.</remarks>
     internal long ImpliedStoresBytes => HasFiles ? RecordBytes + (AvailableBytes / 4) : RecordBytes;
 
     /// <summary>The value of <c>resident-bytes-max</c> that applies without <c>maxmemory</c>.</summary>
     internal long RecordBytes =>
         Settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given : AvailableBytes / 2;
 
-    /// <summary>The memory of all shards for rows that are logged as edits. It may be taken twice.</summary>
+    /// <summary>
+    /// The memory budget of all shards for rows whose updates are logged as differences (edits). Actual use can reach
+    /// twice this amount.
+    /// </summary>
     internal long EditedBytes => ProcessBytes / EditedOneIn;
 
     /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>

@@ -1,47 +1,65 @@
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Works out what the stores may take so that the process stays at its limit: the limit, less all that is resident and is not theirs. So nothing has to be counted where it is
-/// allocated, and nothing is overlooked: the runtime, its heap, clients' buffers, pages taken ahead.
+/// Computes how much memory the shards' stores may use so that the process stays within its limit. Their budget is the
+/// limit minus the overhead, which is all resident memory that the stores do not own. Measuring the overhead avoids
+/// accounting at each allocation, and covers everything: the runtime, its heap, client buffers and preallocated pages.
 /// </summary>
 internal sealed class MemoryShares
 {
-    /// <summary>The stores get this part of the limit, one in so many, whatever else takes.</summary>
+    /// <summary>The stores always get at least the limit divided by this number, regardless of the overhead.</summary>
     internal const int KeptOneIn = 8;
 
-    /// <summary>The process aims below its limit by this part: writers may be ahead of eviction.</summary>
+    /// <summary>
+    /// The target is below the limit by the limit divided by this number, because writes can run ahead of eviction.
+    /// </summary>
     private const int MarginOneIn = 100;
 
-    /// <summary>The rest counts when it was there for so many looks: a store may have let go what the system has not got back yet.</summary>
+    /// <summary>
+    /// Overhead counts only after it has lasted for this many samples, because memory that a store has freed may still
+    /// be resident.
+    /// </summary>
     private const int LooksToCount = 3;
 
-    /// <summary>When it has become less, the stores get this part of the difference at each look: what comes and goes does not fill them and empty them again.</summary>
+    /// <summary>
+    /// When the overhead falls, each sample lowers the estimate by the difference divided by this number, so that
+    /// fluctuations do not repeatedly fill and empty the stores.
+    /// </summary>
     private const int EasedOneIn = 128;
 
-    /// <summary>Evicted large rows go back to the system only some collections later. So while the process is within its limit they answer for only this part of a rise at each look.</summary>
+    /// <summary>
+    /// When the overhead rises, each sample raises the estimate by at least the difference divided by this number. The
+    /// rise is this slow if large rows dominate and the process is within its limit, because evicted large rows look
+    /// like overhead until several garbage collections later.
+    /// </summary>
     private const int LargeOneIn = 64;
 
-    /// <summary>A shard that needs less than the others keeps room for this part of an even share.</summary>
+    /// <summary>
+    /// A shard that uses less than the others keeps headroom of an equal share divided by this number.
+    /// </summary>
     private const int RoomOneIn = 32;
 
     private readonly long[] _lately = new long[LooksToCount];
     private int _looks;
 
-    /// <summary>What is resident and no store's.</summary>
+    /// <summary>The estimated overhead: resident memory that belongs to no store.</summary>
     internal long OtherBytes { get; private set; }
 
-    /// <summary>What all stores may take together.</summary>
+    /// <summary>The combined memory budget of all stores.</summary>
     internal long StoresBytes { get; private set; }
 
-    /// <summary>That leaves the stores less than they get in any case.</summary>
+    /// <summary>Whether the overhead leaves the stores less than their guaranteed minimum.</summary>
     internal bool IsTooLow { get; private set; }
 
-    /// <summary>The limit of each store. It is the same for all; what some do not need goes to the others.</summary>
-    /// <param name="limitBytes">Of the process.</param>
-    /// <param name="storesBytesMax">Of all stores together, whatever the process takes.</param>
-    /// <param name="residentBytes">Of the process now.</param>
-    /// <param name="usedBytes">By each store now; sorted here.</param>
-    /// <param name="largeBytes">What large rows take of all that.</param>
+    /// <summary>
+    /// Takes a sample, and returns the limit for each store. All stores get the same limit, which includes the memory
+    /// that smaller stores do not need.
+    /// </summary>
+    /// <param name="limitBytes">The memory limit of the process.</param>
+    /// <param name="storesBytesMax">An upper bound on the stores' combined budget.</param>
+    /// <param name="residentBytes">The current resident memory of the process.</param>
+    /// <param name="usedBytes">The memory that each store uses. This method sorts the span.</param>
+    /// <param name="largeBytes">The part of the stores' memory that large rows use.</param>
     internal long Look(long limitBytes, long storesBytesMax, long residentBytes, Span<long> usedBytes, long largeBytes = 0)
     {
         long other = residentBytes;

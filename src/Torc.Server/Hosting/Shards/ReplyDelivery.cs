@@ -5,15 +5,17 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Takes the replies of a released turn back to the event loop that ran the turn. That loop serves their connections,
-/// so the replies of a whole flush group leave in one round.
+/// Returns replies that were waiting for the log to the event loop that ran their requests. That loop serves their
+/// connections, so all replies of one group commit are sent in a single loop iteration.
 /// </summary>
 internal sealed class ReplyDelivery : IRoundWork
 {
     private ShardHost? _host;
     private Outbox? _outbox;
 
-    /// <summary>Delivers on <paramref name="loop"/>, or on this thread if no loop ran the turn.</summary>
+    /// <summary>
+    /// Delivers the replies on <paramref name="loop"/>, or on this thread if the requests did not run on an event loop.
+    /// </summary>
     internal static void Start(ShardHost host, Outbox outbox, EventLoop? loop)
     {
         if (loop is null || loop == EventLoop.Current)

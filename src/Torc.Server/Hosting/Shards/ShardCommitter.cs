@@ -10,35 +10,46 @@ using Torc.Storage;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Writes and syncs one shard's log in groups, and lets the replies go that waited for it. A failed sync ends the node; it is never tried
-/// again. With storage in memory only there is nothing to do.
+/// Implements group commit for one shard's log. The outbox of each turn (the replies and peer messages from one batch
+/// of inputs) is held until the log is flushed up to its <i>barrier</i>, the log offset that it depends on. A failed
+/// sync is never retried, and terminates the node. In-memory storage needs no flushing.
 /// <para>
-/// Under <c>always</c> replies wait for the sync. One thread gathers waiting work for at most a quarter of a sync, syncs it, tells the shard's home loop, which sends
-/// acknowledgements to peers and replies to clients, all of a round in one write each, and goes on to the next.
+/// With durability <c>always</c>, replies wait for the sync. One thread gathers work for at most a quarter of the sync
+/// time, syncs the log, notifies the shard's event loop, and starts the next group. The loop sends the acknowledgments
+/// and replies, with one write per connection and iteration.
 /// </para>
 /// <para>
-/// Otherwise they wait for the write only, so that a killed process takes nothing back that it acknowledged. The thread that ran turns writes
-/// what they appended itself, once for all turns of an event loop's round: a copy into the page cache costs less than waking another thread. One thread here writes
-/// what no turn wrote, such as the copies of compaction; the other syncs, while writes go on.
+/// Otherwise replies wait only for the write, so that killing the process loses no acknowledged data. The thread that
+/// ran the turns writes their records itself, once per event loop iteration, because a copy into the page cache costs
+/// less than waking another thread. One background thread writes all other records, such as those that compaction
+/// copies, and a second one syncs without blocking writes.
 /// </para>
 /// </summary>
 internal sealed class ShardCommitter
 {
     private const int IdleWaitMs = 100;
 
-    /// <summary>Between two writes that no turn waits for: one for many steps of maintenance.</summary>
+    /// <summary>
+    /// The pause between writes that no turn waits for, so that one write covers many maintenance steps.
+    /// </summary>
     private const int UnawaitedWriteIntervalMs = 1;
 
-    /// <summary>Outside <c>always</c>, between two looks whether a sync is due.</summary>
+    /// <summary>How often to check whether a sync is due, unless durability is <c>always</c>.</summary>
     private const int SyncPollMs = 25;
 
-    /// <summary>Replies and frames that wait for the log; above it the shard takes no further work until some have left.</summary>
+    /// <summary>
+    /// The limit on replies and frames that wait for the log. Above it, the shard accepts no work until some are
+    /// released.
+    /// </summary>
     private const long HeldBytesMax = 256L << 20;
 
     /// <summary>Records that no reply waits for are synced without delay once they reach this size.</summary>
     private const int DeferredBytesMax = 256 << 10;
 
-    /// <summary>Shards share a thread only if a sync is so short that waking a thread for it is a large part of it.</summary>
+    /// <summary>
+    /// Shards share a sync thread only if syncs take less than this, so that waking a thread would be a large part of
+    /// their cost.
+    /// </summary>
     private const long SharedSyncMicrosMax = 1_000;
 
     /// <summary>The values of the signal: which thread has been woken for this shard.</summary>
@@ -62,8 +73,8 @@ internal sealed class ShardCommitter
     private FlushGroup? _turnWrite;
     private FlushGroup? _ownWrite;
     private long _meanSyncMicros;
-    private int _gathered; // turns that were held since the last group of these threads began
-    private int _lastGroup; // so many were when it did
+    private int _gathered; // The number of turns held since the last background flush began.
+    private int _lastGroup; // The number of turns in that flush.
     private volatile bool _stopping;
 
     internal ShardCommitter(ShardHost host, StorageOptions storage, HostParts parts)
@@ -85,34 +96,47 @@ internal sealed class ShardCommitter
 
     internal bool HoldsAny => _gate.HoldsAny;
 
-    /// <summary>Whether what lies below the barrier is as safe as the durability asks for before anybody hears of it: synced, or written.</summary>
+    /// <summary>
+    /// Whether the log is flushed up to the barrier as the durability setting requires: either synced or just written.
+    /// </summary>
     internal bool IsOpen(long barrier) => _gate.IsOpen(barrier);
 
     internal GateDecision Decide(Outbox outbox) => _gate.Decide(outbox);
 
-    /// <summary>Keeps an outbox until the log is open up to its barrier and those held before it have left.</summary>
+    /// <summary>
+    /// Holds an outbox until the log is flushed up to its barrier, and all earlier outboxes have been released.
+    /// </summary>
     internal void Hold(Outbox outbox)
     {
         long barrier = outbox.Barrier;
         HoldForWrite(outbox);
-        // Whoever wrote up to the barrier meanwhile may have looked at the queue before.
+        // Another thread may have flushed up to the barrier, and checked the queue, before this outbox was added.
         if (!_syncsFirst && IsOpen(barrier))
             ReleaseHeld();
         else
             Signal();
     }
 
-    /// <summary>Whether the log has yet to be written up to the barrier, and the durability asks for no more than that. The thread that ran the turn writes it.</summary>
+    /// <summary>
+    /// Whether the barrier is waiting only for a log write, and not for a sync. The thread that ran the turn then
+    /// performs the write.
+    /// </summary>
     internal bool WaitsForWriteOnly(long barrier) => !_syncsFirst && !IsOpen(barrier);
 
-    /// <summary>Keeps an outbox until <see cref="WriteTurns"/>, which the caller sees to, or whoever else writes the log up to its barrier.</summary>
+    /// <summary>
+    /// Holds an outbox without waking a background thread. The caller must arrange a call to <see cref="WriteTurns"/>,
+    /// although any write that reaches the barrier releases the outbox.
+    /// </summary>
     internal void HoldForWrite(Outbox outbox)
     {
         Interlocked.Increment(ref _gathered);
         _gate.Hold(outbox, EventLoop.Current);
     }
 
-    /// <summary>Writes what turns appended, and lets go what waited for it. When another thread is writing, the next write of this committer's threads does.</summary>
+    /// <summary>
+    /// Writes the records that turns have appended, and releases the outboxes that waited for them. If another thread
+    /// is already writing, leaves this to the background writer.
+    /// </summary>
     internal void WriteTurns()
     {
         FlushGroup? group = null;
@@ -151,12 +175,15 @@ internal sealed class ShardCommitter
         {
             Volatile.Write(ref _turnWrite, null);
         }
-        OnAppended(appended); // another loop's turn that found this write under way waits for the next
+        OnAppended(appended); // Schedule a write for any records that another loop appended during this one.
         if (stalled)
             _host.OnStorageProgress();
     }
 
-    /// <summary>Maintenance may have appended, for which nobody waits. Under <c>always</c> the next group takes it along.</summary>
+    /// <summary>
+    /// Schedules a write of the records that maintenance appended. No reply waits for them, so with <c>always</c> they
+    /// are left for the next group commit.
+    /// </summary>
     internal void OnMaintained(long appended)
     {
         if (!_syncsFirst)
@@ -170,7 +197,7 @@ internal sealed class ShardCommitter
     internal bool MayDeferSync(long appended) =>
         _syncsFirst && appended - Interlocked.Read(ref _flushedTo) < DeferredBytesMax;
 
-    /// <summary>The log was appended to; it is flushed soon, whatever the durability.</summary>
+    /// <summary>Schedules a flush of newly appended records, at any durability setting.</summary>
     internal void OnAppended(long appended)
     {
         if (_writes && appended > Interlocked.Read(ref _flushedTo))
@@ -195,11 +222,14 @@ internal sealed class ShardCommitter
             thread.Start();
     }
 
-    /// <summary>Ends the threads after the flush under way, that of a turn included. Safe to call twice, and before <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Stops the threads, and waits for any flush in progress, including a write by an event loop. Safe to call twice,
+    /// and before <see cref="Start"/>.
+    /// </summary>
     internal void Stop()
     {
         lock (_host.Gate)
-            _stopping = true; // under the lock, so that a write of turns is either seen below or never begins
+            _stopping = true; // Set under the lock, so that a write by WriteTurns is either seen below or never begins.
         foreach (Thread thread in _threads)
         {
             while (thread.IsAlive)
@@ -213,7 +243,10 @@ internal sealed class ShardCommitter
             Thread.Yield();
     }
 
-    /// <summary>Flushes everything appended so far on the caller's thread, while no thread of this committer runs, and lets go what waited.</summary>
+    /// <summary>
+    /// Flushes all appended records on the caller's thread, and releases the held outboxes. The committer's threads
+    /// must not be running.
+    /// </summary>
     internal void FlushNow()
     {
         while (Flush())
@@ -233,7 +266,10 @@ internal sealed class ShardCommitter
             (shares ? first : this)._work.Set();
     }
 
-    /// <summary>Under <c>always</c>. Each thread also syncs its own log when nobody has done so for a while.</summary>
+    /// <summary>
+    /// The commit loop for durability <c>always</c>. Even if another shard's thread normally syncs this log, this
+    /// thread syncs it after an idle interval.
+    /// </summary>
     private void RunCommits()
     {
         try
@@ -317,7 +353,8 @@ internal sealed class ShardCommitter
     }
 
     /// <summary>
-    /// Waits up to a quarter of a sync while fewer turns are waiting than the last group held: those it answered are about to come back. Waiting longer, or not at all, makes fewer writes a second.
+    /// Waits up to a quarter of the mean sync time for as many turns as the last group had, because the clients that
+    /// were just answered are about to send more. Both a longer wait and no wait reduce write throughput.
     /// </summary>
     private void Gather()
     {
@@ -328,7 +365,7 @@ internal sealed class ShardCommitter
             Thread.Yield();
     }
 
-    /// <summary>One group of a thread of this committer; true when more was appended meanwhile.</summary>
+    /// <summary>Flushes one group of records. Returns true if more were appended during the flush.</summary>
     private bool Flush()
     {
         FlushGroup? group;
@@ -346,7 +383,7 @@ internal sealed class ShardCommitter
         bool stalled, more;
         lock (_host.Gate)
         {
-            // A turn that came in between may have ended it, and have begun the next.
+            // WriteTurns may already have completed this group and started the next.
             if (_ownWrite is not null)
             {
                 if (_syncsFirst)
@@ -364,7 +401,9 @@ internal sealed class ShardCommitter
         return more;
     }
 
-    /// <summary>What was written is synced when that is due. Nothing waits for it, and the log is written meanwhile.</summary>
+    /// <summary>
+    /// Syncs the written records if a sync is due. No reply waits for this sync, and writes continue during it.
+    /// </summary>
     private void Sync()
     {
         FlushGroup? group;
@@ -377,7 +416,9 @@ internal sealed class ShardCommitter
             _host.Store.EndFlush(group);
     }
 
-    /// <summary>Outside the lock; the microseconds that it took.</summary>
+    /// <summary>
+    /// Performs a group's I/O, and returns its duration in microseconds. Must be called without the shard's lock.
+    /// </summary>
     private long Run(FlushGroup group, LatencyEvent what)
     {
         long began = HostClock.MonotonicMicros;
@@ -394,7 +435,7 @@ internal sealed class ShardCommitter
         End(group);
     }
 
-    /// <summary>Under the lock, once a group that wrote has run.</summary>
+    /// <summary>Completes a group after its write. The caller must hold the shard's lock.</summary>
     private void End(FlushGroup group)
     {
         Interlocked.Exchange(ref _flushedTo, group.EndOffset);
@@ -402,10 +443,12 @@ internal sealed class ShardCommitter
         NoteOpen();
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>
+    /// Publishes the log's written and durable offsets to the durability gate. The caller must hold the shard's lock.
+    /// </summary>
     private void NoteOpen() => _gate.Advance(_host.Store.WrittenOffset, _host.Store.DurableOffset);
 
-    /// <summary>Releases, oldest first, the turns for which the log is safe.</summary>
+    /// <summary>Releases the held outboxes whose barriers have been reached, oldest first.</summary>
     internal void ReleaseHeld()
     {
         while (TryRelease(out HeldTurn turn))

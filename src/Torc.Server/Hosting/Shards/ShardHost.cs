@@ -19,18 +19,25 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Runs one shard for real: gives it turns on the event loops that bring work, and what other threads bring on its home loop, under its
-/// lock, and performs the effects outside. Frames that may leave at once leave first; replies and acknowledgements wait until the log is synced past what they
-/// tell of, or, outside <c>always</c>, written: see <see cref="ShardCommitter"/>.
+/// Drives one shard. The shard handles a batch of inputs (a turn) under its lock, and collects the effects in an
+/// outbox, which this class sends after releasing the lock. Turns run on the event loop that submitted the work, at the
+/// end of that loop's iteration (round). Work from other threads runs on the shard's home loop.
+/// Frames that do not depend on the log are sent at once. Replies and acknowledgments are gated: they wait until the
+/// data that they reveal is synced or, unless durability is <c>always</c>, written. See <see cref="ShardCommitter"/>.
 /// </summary>
 internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDisposable
 {
     private const int CommandsPerTurnMax = 256;
 
-    /// <summary>Replies and frames that one turn may make, one more value excepted; what is left of its input runs in the next turn.</summary>
+    /// <summary>
+    /// The limit on one turn's output, which its last value may exceed. The remaining input runs in the next turn.
+    /// </summary>
     private const int BytesPerTurnMax = 1 << 20;
 
-    /// <summary>Records that scans of one turn may look at, one more range excepted: some tenths of a millisecond.</summary>
+    /// <summary>
+    /// The limit on records scanned in one turn, which its last range may exceed. Scanning them takes a few tenths of a
+    /// millisecond.
+    /// </summary>
     private const int ScannedPerTurnMax = 2_000;
     private const int FullPauseMs = 1;
 
@@ -40,20 +47,23 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private readonly ColdReaders _coldReaders;
     private readonly EventLoop? _home;
     private readonly Rest _rest;
-    private readonly HostWork _logWrite; // of what the turns of a round appended
-    private readonly HostWork _heldRelease; // of what the committer has made safe
-    private readonly HostWork _evictionTurn; // one more, in the loop's next round
+    private readonly HostWork _logWrite; // Writes the records that a round's turns appended.
+    private readonly HostWork _heldRelease; // Releases the outboxes that waited for a flush.
+    private readonly HostWork _evictionTurn; // Continues eviction in the loop's next round.
     private readonly ConcurrentDictionary<EventLoop, StagedRequests> _staged = new();
     private RequestBatch? _batch;
     private int _prefetched; // requests that have been prefetched and have not run yet
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
     private int _tickWaits, _evictionWaits;
-    private long _scannedBefore; // this turn
+    private long _scannedBefore; // The store's scan count at the start of this turn.
     private bool _isClosed;
     private bool _isFlushDue; // as of the end of the last turn
 
-    /// <param name="home">The loop that runs what threads that are no loops bring; null: they run it themselves.</param>
+    /// <param name="home">
+    /// The event loop that runs work submitted by threads other than event loops. If null, those threads run it
+    /// themselves.
+    /// </param>
     internal ShardHost(Shard shard, IDisk disk, StorageOptions storage, HostParts parts, ColdReaders coldReaders, EventLoop? home)
     {
         _home = home;
@@ -75,38 +85,44 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     internal ShardStore Store => _shard.Store;
 
-    /// <summary>The shard's lock. Nobody waits for it while holding another shard's or a connection's.</summary>
+    /// <summary>
+    /// The shard's lock. Never wait for it while holding the lock of another shard or of a connection.
+    /// </summary>
     internal Lock Gate { get; } = new();
 
     internal ShardCommitter Committer { get; }
 
-    /// <summary>Under <see cref="Gate"/>: the store may have been disposed.</summary>
+    /// <summary>
+    /// Whether the shard is closed, so that its store may have been disposed. Requires <see cref="Gate"/>.
+    /// </summary>
     internal bool IsClosed => _isClosed;
 
-    /// <summary>Under <see cref="Gate"/>. Empty unless the log is archived, or a backup is cutting it.</summary>
+    /// <summary>
+    /// The observers of turns. Empty unless the log is being archived or backed up. Requires <see cref="Gate"/>.
+    /// </summary>
     internal List<ITurnObserver> Observers { get; } = [];
 
-    /// <summary>Under <see cref="Gate"/>: something waits for space in the log.</summary>
+    /// <summary>Whether any work is waiting for space in the log. Requires <see cref="Gate"/>.</summary>
     internal bool HasStalled => _shard.HasStalled;
 
-    /// <summary>Under <see cref="Gate"/>: a sync for which replies waited took so long.</summary>
+    /// <summary>Records the duration of a sync that replies waited for. Requires <see cref="Gate"/>.</summary>
     internal void ObserveSync(long micros) => _shard.Syncs.Add(micros);
 
     internal int OperationsUnderWay => _shard.OperationsInProgress;
 
-    /// <summary>Requests that other nodes sent here to coordinate, not answered yet.</summary>
+    /// <summary>The number of unanswered requests that other nodes have forwarded to this shard.</summary>
     internal int ForwardedUnderWay => _shard.ForwardedInProgress;
 
-    /// <summary>Under <see cref="Gate"/>.</summary>
+    /// <summary>The bytes of hints stored for each node. Requires <see cref="Gate"/>.</summary>
     internal IReadOnlyDictionary<ushort, long> HintBytes => _shard.HintBytes;
 
-    /// <summary>Under <see cref="Gate"/>.</summary>
+    /// <summary>Collects the lag of replicas in other data centers, by node ID. Requires <see cref="Gate"/>.</summary>
     internal void CollectRemoteLags(IDictionary<ushort, long> behindMicros) => _shard.CollectRemoteLags(behindMicros);
 
-    /// <summary>Under <see cref="Gate"/>.</summary>
+    /// <summary>The state of tombstone collection. Requires <see cref="Gate"/>.</summary>
     internal Tombstones Tombstones => _shard.Tombstones;
 
-    /// <summary>Read it under the lock.</summary>
+    /// <summary>Statistics of paged collections. Requires <see cref="Gate"/>.</summary>
     internal PagingFigures Paging => PagingFigures.Of(_shard);
 
     internal IReadOnlyList<bool> CompletePartitions => _shard.InSyncPartitions;
@@ -118,8 +134,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         _staged.GetOrAdd(loop, static (_, shard) => new StagedRequests(shard), this);
 
     /// <summary>
-    /// Runs what is queued: when this thread is an event loop, at the end of the round, so that the round makes one turn; otherwise on the
-    /// home loop soon. A thread that ran it at once would take over what the loops bring meanwhile, far from their caches.
+    /// Schedules the queued work. An event loop runs it at the end of its round, so that the round's work forms one
+    /// turn. Other threads post it to the home loop, because if they ran the shard, they would also pick up the work
+    /// that the loops keep adding, away from the loops' CPU caches.
     /// </summary>
     /// <param name="commands">About how many commands were queued.</param>
     internal void PumpInRound(int commands)
@@ -163,14 +180,18 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     internal void OnStorageProgress() => AddAndPump(ShardWork.Progress);
 
-    /// <summary>Makes what the shard appended when it was opened durable, before it serves.</summary>
+    /// <summary>
+    /// Flushes the records that the shard appended while opening. Call it before the shard serves requests.
+    /// </summary>
     internal void FlushOpening()
     {
         RunTurn(new ConcurrentQueue<ShardWork>(), 0);
         Committer.FlushNow();
     }
 
-    /// <summary>Completes when replies need not wait any more for what is in the log now, or at the deadline.</summary>
+    /// <summary>
+    /// Completes when the current end of the log is flushed as the durability setting requires, or at the deadline.
+    /// </summary>
     internal async Task WhenOpen(int pollMs, long deadlineMicros)
     {
         long appended;
@@ -180,7 +201,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             await Task.Delay(pollMs);
     }
 
-    /// <summary>Ends the threads, marks the log as cleanly stopped, and makes it durable.</summary>
+    /// <summary>Stops the threads, appends a clean-shutdown marker to the log, and syncs it.</summary>
     internal void StopCleanly()
     {
         Close();
@@ -192,7 +213,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             Committer.FlushNow();
             if (closed != PutOutcome.Stalled)
                 return;
-            _maintenance.Step(); // the log may have no room for the mark before another segment is prepared
+            _maintenance.Step(); // The marker may not fit until another segment has been prepared.
         }
     }
 
@@ -203,7 +224,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             Store.Dispose();
     }
 
-    /// <summary>Ends the threads; what is queued is dropped from now on.</summary>
+    /// <summary>Stops the threads. Queued and later work is dropped.</summary>
     private void Close()
     {
         _maintenance.Stop();
@@ -212,7 +233,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             _isClosed = true;
     }
 
-    /// <summary>From the committer's threads: what waited for the log leaves, from the home loop soon.</summary>
+    /// <summary>
+    /// Makes the home loop send the output that was waiting for the log. Called by the committer's threads.
+    /// </summary>
     internal void ReleaseHeld()
     {
         if (_home is not null)
@@ -232,7 +255,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             _parts.PublishKeyEvents!(outbox.KeyEvents.Written.ToArray());
     }
 
-    /// <summary>Hands replies to their connections and takes the outbox back.</summary>
+    /// <summary>Delivers an outbox's replies to their connections, and returns the outbox to the pool.</summary>
     internal void Deliver(Outbox outbox)
     {
         _parts.Clients.Deliver(outbox, outbox.Replies);
@@ -243,7 +266,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     {
         if (Committer.IsFull)
         {
-            // The disk is slower than clients ask: a moment's pause keeps memory bounded. Flushing does not need this thread.
+            // The disk cannot keep up with the clients, so pause briefly to bound memory use. Flushing does not depend
+            // on this thread.
             Thread.Sleep(FullPauseMs);
             return 0;
         }
@@ -286,7 +310,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     protected override bool WasLong => Store.ScannedTotal - _scannedBefore >= ScannedPerTurnMax;
 
-    /// <summary>The home loop goes on in its next round, when it has looked at its sockets.</summary>
+    /// <summary>Leaves the remaining work to the home loop's next round, after it has polled its sockets.</summary>
     protected override void HandOver()
     {
         if (_home is not null)
@@ -295,7 +319,10 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             base.HandOver();
     }
 
-    /// <summary>The time is read last, because the turn may have read a row that another shard just wrote.</summary>
+    /// <summary>
+    /// Notifies the observers of a turn. The causal time is read after the turn, because the turn may have read a row
+    /// that another shard just wrote.
+    /// </summary>
     private void NoteTurn(long before, long after, Outbox outbox)
     {
         long timeMs = _parts.Clock.Read();
@@ -315,7 +342,10 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         PumpInRound(1);
     }
 
-    /// <summary>Runs inputs until the turn is full; how many were finished. A batch or frame that is not goes on in the next turn.</summary>
+    /// <summary>
+    /// Runs inputs until the turn is full, and returns how many were finished. An unfinished batch or frame continues
+    /// in the next turn.
+    /// </summary>
     private int RunInputs(ConcurrentQueue<ShardWork> work, int available, Outbox outbox)
     {
         int finished = 0, commands = 0;
@@ -364,7 +394,10 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         return _batch is null;
     }
 
-    /// <summary>Looks beyond the end of the batch, so that short pipelines also overlap their cache misses.</summary>
+    /// <summary>
+    /// Prefetches the memory that upcoming requests will touch. It includes the following batches, so that short
+    /// pipelines also overlap their cache misses.
+    /// </summary>
     private int Prefetch(RequestBatch batch)
     {
         var upcoming = default(UpcomingRequests);
@@ -398,7 +431,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         return true;
     }
 
-    /// <summary>Takes up one input; true when that was all of it.</summary>
+    /// <summary>Starts processing an input. Returns true if it is finished, or false if it needs more steps.</summary>
     private bool Begin(ShardWork work)
     {
         switch (work.Kind)
@@ -458,8 +491,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     }
 
     /// <summary>
-    /// What the turn appended is written at once and by this thread; on an event loop together with what the round's other turns append, when they have run: a few
-    /// large writes cost half of what many small ones do.
+    /// Writes the turn's log records on this thread. An event loop first runs the round's other turns and writes their
+    /// records together, because a few large writes cost half as much as many small ones.
     /// </summary>
     private void WriteLog(Outbox outbox)
     {
@@ -501,7 +534,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         private Request _first;
     }
 
-    /// <summary>Work of a round beside its turns; what it throws ends the node.</summary>
+    /// <summary>Event loop work other than a turn. An exception from it terminates the node.</summary>
     private sealed class HostWork(Action work, IFatalErrorHandler fate) : IRoundWork
     {
         public void RunInRound()
@@ -517,7 +550,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         }
     }
 
-    /// <summary>What an owner that had many turns left to be run.</summary>
+    /// <summary>Runs the work that remains after a thread has used up its limit of consecutive turns.</summary>
     private sealed class Rest(ShardHost host) : IRoundWork
     {
         public void RunInRound() => host.Drain();

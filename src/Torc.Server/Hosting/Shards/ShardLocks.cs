@@ -2,10 +2,13 @@ using Torc.Node;
 
 namespace Torc.Server.Hosting.Shards;
 
-/// <summary>The locks of the running shards, for reads from one shard into another.</summary>
+/// <summary>Lets one shard briefly take another shard's lock, so that it can read that shard's rows directly.</summary>
 internal sealed class ShardLocks(ShardHost[] shards) : IShardLocks
 {
-    /// <summary>A committer holds a lock for about a microsecond, which is far less than a message would cost.</summary>
+    /// <summary>
+    /// Spinning is worthwhile, because a log committer holds the lock for about a microsecond, which is far less than
+    /// sending the shard a message would cost.
+    /// </summary>
     private const int AttemptsMax = 16, SpinsPerAttempt = 16;
 
     public bool TryEnter(int shard)

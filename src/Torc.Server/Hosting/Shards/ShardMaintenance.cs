@@ -3,16 +3,21 @@ using Torc.Storage;
 
 namespace Torc.Server.Hosting.Shards;
 
-/// <summary>Runs one shard's background work on storage, one bounded step after the other, on a thread of its own.</summary>
+/// <summary>
+/// Runs one shard's background storage work, such as compaction, in bounded steps on a dedicated thread.
+/// </summary>
 internal sealed class ShardMaintenance
 {
-    /// <summary>A shard that writes little has little to do, and waking a thread for each shard costs CPU time.</summary>
+    /// <summary>
+    /// A shard that writes little is polled less often, because waking a thread for each shard costs CPU time.
+    /// </summary>
     private const int BusyWaitMs = 10, IdleWaitMs = 50, BusyBytesMin = 64 << 10;
 
     private readonly ShardHost _host;
     private readonly IFatalErrorHandler _fate;
     private readonly Thread _thread;
-    private readonly ManualResetEventSlim _wake = new(false, spinCount: 0); // it is waited for with nothing to come soon
+    // Spinning would be wasted, because waits are long.
+    private readonly ManualResetEventSlim _wake = new(false, spinCount: 0);
     private volatile bool _stops, _isResting;
     private long _seenOffset;
 
@@ -25,17 +30,17 @@ internal sealed class ShardMaintenance
 
     internal void Start() => _thread.Start();
 
-    /// <summary>Whether the thread is in its long wait, and the log has grown too much to let it finish that.</summary>
+    /// <summary>Whether the thread is in its idle wait and should be woken, because the log has grown.</summary>
     internal bool IsDue(long appended) => _isResting && appended - Volatile.Read(ref _seenOffset) >= BusyBytesMin;
 
-    /// <summary>There is work that should not wait for the next look.</summary>
+    /// <summary>Wakes the thread for work that should not wait for its next poll.</summary>
     internal void Wake()
     {
         if (!_wake.IsSet)
             _wake.Set();
     }
 
-    /// <summary>Ends the thread after the step under way. Safe to call twice, and before <see cref="Start"/>.</summary>
+    /// <summary>Stops the thread after its current step. Safe to call twice, and before <see cref="Start"/>.</summary>
     internal void Stop()
     {
         _stops = true;
@@ -44,7 +49,10 @@ internal sealed class ShardMaintenance
             _thread.Join();
     }
 
-    /// <summary>One step on this thread, when the other has ended or never began; false when there is nothing to do.</summary>
+    /// <summary>
+    /// Runs one step, and returns false if there was nothing to do. Other threads may call it only while the
+    /// maintenance thread is not running.
+    /// </summary>
     internal bool Step()
     {
         MaintenanceTask? task;

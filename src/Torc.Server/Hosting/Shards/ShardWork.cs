@@ -10,10 +10,10 @@ internal enum ShardWorkKind
     /// <summary>A chain of request batches, in order.</summary>
     Requests,
 
-    /// <summary>A peer's frame, of which the shard takes the messages for its partitions.</summary>
+    /// <summary>A frame from a peer. The shard handles only the messages for its own partitions.</summary>
     Frame,
 
-    /// <summary>A cold read that has run.</summary>
+    /// <summary>A completed read from disk.</summary>
     ColdRead,
 
     /// <summary>A new view of the cluster.</summary>
@@ -21,7 +21,9 @@ internal enum ShardWorkKind
 
     Tick,
 
-    /// <summary>A flush or a maintenance task ended while something waited for space in the log.</summary>
+    /// <summary>
+    /// Lets waiting work continue, for example after a flush or a maintenance task has made space in the log.
+    /// </summary>
     Progress,
 }
 

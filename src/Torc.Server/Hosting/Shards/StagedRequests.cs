@@ -9,7 +9,7 @@ namespace Torc.Server.Hosting.Shards;
 /// <remarks>
 /// A shard runs everything in its queue on the thread that currently owns it. If requests went straight to that queue,
 /// another loop would often run them, and each request, its session and its reply would travel to the other core's
-/// cache and back. Moving the shard's own state once per turn is much cheaper.
+/// cache and back. Moving the shard's own state once per batch of requests is much cheaper.
 /// </remarks>
 internal sealed class StagedRequests(ShardHost shard) : IStagedWork
 {

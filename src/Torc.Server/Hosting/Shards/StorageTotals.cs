@@ -5,29 +5,32 @@ using Torc.Storage;
 
 namespace Torc.Server.Hosting.Shards;
 
-/// <summary>Figures of a node's storage, summed over its shards.</summary>
+/// <summary>A node's storage statistics, summed over its shards.</summary>
 internal sealed record StorageTotals
 {
     internal required IReadOnlyList<StoreStatistics> Shards { get; init; }
 
-    /// <summary>Live keys in the keyspaces of users.</summary>
+    /// <summary>The number of live keys in user databases.</summary>
     internal long LiveKeys { get; init; }
 
     /// <summary>Keys with a time to live.</summary>
     internal long KeysWithDeadline { get; init; }
 
-    /// <summary>Bytes of writes kept for replicas that are down, by their node id.</summary>
+    /// <summary>The bytes of hints (writes stored for replicas that are down), by target node ID.</summary>
     internal IReadOnlyDictionary<ushort, long> HintBytes { get; init; } = new SortedDictionary<ushort, long>();
 
     /// <summary>How far replicas in other data centres are behind, by their node id.</summary>
     internal IReadOnlyDictionary<ushort, long> RemoteLagMicros { get; init; } = new SortedDictionary<ushort, long>();
 
-    /// <summary>Records of deletes that are still kept.</summary>
+    /// <summary>The number of tombstones that have not been collected yet.</summary>
     internal long Tombstones { get; init; }
 
     internal long TombstonesCollected { get; init; }
 
-    /// <summary>The lowest garbage floor, as Unix milliseconds, of the partitions that hold tombstones; null when none does.</summary>
+    /// <summary>
+    /// The lowest GC watermark, the time up to which tombstones have been collected, in Unix milliseconds. Only
+    /// partitions with tombstones count, and it is null if there are none.
+    /// </summary>
     internal long? GarbageFloorMs { get; init; }
 
     internal PagingFigures Paging { get; init; } = PagingFigures.None;
@@ -36,12 +39,12 @@ internal sealed record StorageTotals
 
     internal bool IsMemoryFull => Shards.Any(static shard => shard.IsMemoryFull);
 
-    /// <summary>How far other data centres are behind what this node coordinated.</summary>
+    /// <summary>Returns each remote data center's replication lag for the writes that this node coordinated.</summary>
     internal IReadOnlyList<DataCentreLag> LagsIn(ClusterView view) => DataCentreLag.Of(view, RemoteLagMicros, HintBytes);
 
     internal long Sum(Func<StoreStatistics, long> figure) => Shards.Sum(figure);
 
-    /// <summary>Asks each shard under its lock, one after the other.</summary>
+    /// <summary>Collects the statistics, locking one shard at a time.</summary>
     internal static StorageTotals Gather(IReadOnlyList<ShardHost> shards, int partitions)
     {
         var statistics = new List<StoreStatistics>();

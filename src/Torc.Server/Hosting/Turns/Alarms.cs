@@ -5,8 +5,8 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Hosting.Turns;
 
 /// <summary>
-/// Gives shards the turns that they ask for between two ticks. The runtime's timers follow a clock that can be several
-/// milliseconds coarse, which is as long as these delays.
+/// Wakes shards at times that they request between their periodic ticks. The runtime's timers are unsuitable, because
+/// their resolution can be several milliseconds, which is as long as these delays.
 /// </summary>
 internal sealed class Alarms : IDisposable
 {

@@ -3,19 +3,25 @@ using Torc.Server.Platform.Logging;
 
 namespace Torc.Server.Hosting.Turns;
 
-/// <summary>Turns what happened below Server into counters and log lines. Any thread.</summary>
+/// <summary>Converts the engine's events into counters and log messages. Thread-safe.</summary>
 internal sealed class EventSink(ILogger log)
 {
     private readonly ILogger _log = log;
 
-    /// <summary>What a server counts: the events for checkers are not told to it.</summary>
-    private static readonly NodeEventKind[] Kinds = [.. Enum.GetValues<NodeEventKind>().Where(static kind => kind is not (NodeEventKind.Stamped or NodeEventKind.LevelMet))];
+    /// <summary>
+    /// The event kinds that the server counts. The excluded kinds are emitted only for the simulator's checkers.
+    /// </summary>
+    private static readonly NodeEventKind[] Kinds = [.. Enum.GetValues<NodeEventKind>()
+        .Where(static kind => kind is not (NodeEventKind.Stamped or NodeEventKind.LevelMet))];
 
     private readonly long[] _counts = new long[(int)Enum.GetValues<NodeEventKind>().Max() + 1];
 
     internal IEnumerable<(NodeEventKind Kind, long Count)> Counts => Kinds.Select(kind => (kind, Interlocked.Read(ref _counts[(int)kind])));
 
-    /// <summary>Logs the <see cref="NodeEventKind.PeerDown"/> events, whose reasons only the host knows.</summary>
+    /// <summary>
+    /// Counts and logs a batch of events. <see cref="NodeEventKind.PeerDown"/> is only counted here, because
+    /// <c>PeerDownLog</c> logs it with its reason.
+    /// </summary>
     internal void Take(List<NodeEvent> events)
     {
         int incomplete = 0;
@@ -28,7 +34,9 @@ internal sealed class EventSink(ILogger log)
                 Log(happened);
         }
         if (incomplete > 0)
-            _log.PartitionsIncomplete(string.Join(", ", events.Where(static happened => happened.Kind == NodeEventKind.PartitionIncomplete).Select(static happened => happened.Partition)));
+            _log.PartitionsIncomplete(string.Join(", ", events
+                .Where(static happened => happened.Kind == NodeEventKind.PartitionIncomplete)
+                .Select(static happened => happened.Partition)));
     }
 
     private void Log(in NodeEvent happened)

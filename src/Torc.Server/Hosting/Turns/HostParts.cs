@@ -4,7 +4,9 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Hosting.Turns;
 
-/// <summary>What the hosts of one node share.</summary>
+/// <summary>
+/// The components shared by the classes that drive a node's shards, control plane and pub/sub broker.
+/// </summary>
 internal sealed record HostParts(
     TorcNode Node, IReplySink Clients, PeerLinks Links, EventSink Events, OutboxPool Outboxes, IFatalErrorHandler FatalErrors)
 {

@@ -3,14 +3,19 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Hosting.Turns;
 
-/// <summary>Outboxes for turns. One that carried much is not kept, so that a burst does not hold its memory for ever.</summary>
+/// <summary>
+/// A pool of outboxes, the buffers in which shards collect their replies and messages. Large outboxes are discarded, so
+/// that a burst does not retain memory indefinitely.
+/// </summary>
 internal sealed class OutboxPool
 {
     private const int KeptMax = 256;
     private const int KeptReplyBytesMax = 256 * 1024;
     private readonly ObjectPool<Outbox> _pool = new(KeptMax);
 
-    /// <summary>The one that this thread had last is still in its processor's cache.</summary>
+    /// <summary>
+    /// The outbox that this thread used last. It is preferred because it is probably still in the CPU cache.
+    /// </summary>
     [ThreadStatic]
     private static Outbox? _last;
 

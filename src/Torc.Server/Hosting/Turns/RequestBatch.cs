@@ -16,10 +16,15 @@ internal sealed class RequestBatch
     /// <summary>The next batch that was queued together with this one, often from another connection.</summary>
     internal RequestBatch? Following { get; set; }
 
-    /// <summary>They run although the client is gone: a unit of commands changes all of its keys or none, and lets go what it holds.</summary>
+    /// <summary>
+    /// Whether the requests must run even if the client has disconnected. A transaction needs this to remain atomic and
+    /// to release its keys.
+    /// </summary>
     internal bool IsNeeded { get; private set; }
 
-    /// <summary>Nothing is left to run, or nobody is there any more who wants it.</summary>
+    /// <summary>
+    /// Whether all requests have run, or the rest can be dropped because the client has disconnected.
+    /// </summary>
     internal bool IsFinished => Next >= Requests.Count || (Owner!.IsClosed && !IsNeeded);
 
     internal static RequestBatch Rent(IRequestSource owner, bool isNeeded)

@@ -3,13 +3,15 @@ using System.Collections.Concurrent;
 namespace Torc.Server.Hosting.Turns;
 
 /// <summary>
-/// Runs work one piece at a time on whatever threads bring it. Who brings work to an idle executor runs it, and then what
-/// others brought meanwhile; they go on at once. So no thread ever waits for another, and no thread is kept for it.
-/// Adding and running are separate steps: a caller may add under a lock of its own, to fix the order, and run outside it.
+/// Runs work items serially on the threads that submit them. A thread that submits work to an idle executor runs it,
+/// along with any items that other threads add during that time. Those threads return immediately, so no thread blocks,
+/// and the executor needs no thread of its own. Adding and running are separate steps, so that a caller can add under
+/// its own lock to fix the order, and run outside it.
 /// </summary>
 /// <remarks>
-/// <c>_pending</c> counts the pieces added and not yet finished. Whoever raises it from zero owns the executor until
-/// it has brought it back to zero. After some turns the owner hands over, so that a connection does not run everybody's work for ever.
+/// <c>_pending</c> counts the unfinished items. The thread that raises it from zero owns the executor until it is back
+/// at zero. The owner runs the items in batches (turns), and hands over after a limited number of turns, so that one
+/// connection does not run the work of all others indefinitely.
 /// </remarks>
 internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
 {
@@ -22,14 +24,16 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
     /// <summary>Whether some thread is in the middle of a turn. The answer may be out of date at once.</summary>
     internal bool IsRunning => _isRunning;
 
-    /// <summary>Puts work at the end of the queue; somebody must call <see cref="Pump"/> afterwards.</summary>
+    /// <summary>
+    /// Appends an item to the queue. The caller must ensure that <see cref="Pump"/> is called afterward.
+    /// </summary>
     internal void Add(TWork work)
     {
         _work.Enqueue(work);
         Interlocked.Increment(ref _added);
     }
 
-    /// <summary>Runs what is queued, unless another thread is at it, which then will.</summary>
+    /// <summary>Runs the queued work, unless another thread owns the executor and will run it.</summary>
     internal void Pump()
     {
         int added = Interlocked.Exchange(ref _added, 0);
@@ -39,10 +43,12 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
 
     void IThreadPoolWorkItem.Execute() => Drain();
 
-    /// <summary>Runs up to a bounded number of pieces from the queue and performs their effects; how many it took.</summary>
+    /// <summary>
+    /// Runs a bounded number of queued items and performs their effects. Returns the number of items finished.
+    /// </summary>
     protected abstract int RunTurn(ConcurrentQueue<TWork> work, int available);
 
-    /// <summary>The last turn took so long that others should come before the next.</summary>
+    /// <summary>Whether the last turn took so long that the thread should yield before the next turn.</summary>
     protected virtual bool WasLong => false;
 
     protected void Drain()
@@ -60,6 +66,6 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
         HandOver();
     }
 
-    /// <summary>Somebody else is to run <see cref="Drain"/>.</summary>
+    /// <summary>Schedules <see cref="Drain"/> to continue later, by default on the thread pool.</summary>
     protected virtual void HandOver() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 }

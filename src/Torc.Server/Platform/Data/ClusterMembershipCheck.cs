@@ -3,17 +3,22 @@ using Torc.Core.Maps;
 namespace Torc.Server.Platform.Data;
 
 /// <summary>
-/// Whether a node may start with a data directory and the first nodes that it was told. A member's cluster is the one in its map: where it and the others are may have changed, and so may the
-/// list. A list that cannot be of that cluster is refused: who gave it expects the node in another one.
+/// Checks that <c>--first-nodes</c>, the list of nodes that create a cluster, is compatible with a data directory. A
+/// member's stored map identifies its cluster, and addresses can change, so the list may differ from the original. A
+/// list that cannot describe that cluster is refused, because the operator evidently expects the node to be in a
+/// different cluster.
 /// </summary>
 internal static class ClusterMembershipCheck
 {
     private const string Unchanged = "Nothing was changed.";
 
-    /// <summary>Null, or why not and what to do.</summary>
-    /// <param name="path">Of the directory.</param>
-    /// <param name="found">What the directory says.</param>
-    /// <param name="told">Peer addresses of the first nodes, joined by commas: this node alone when it was told none, empty when it is to join others.</param>
+    /// <summary>Returns why the node must not start and what to do about it, or null if it may start.</summary>
+    /// <param name="path">The path of the data directory.</param>
+    /// <param name="found">The identity stored in the directory.</param>
+    /// <param name="told">
+    /// The configured first nodes, as comma-separated peer addresses. This is only the node's own address if none are
+    /// configured, and empty if the node is to join an existing cluster.
+    /// </param>
     internal static string? FindProblem(string path, Identity found, string told)
     {
         if (found.FirstNodes == told)
@@ -22,7 +27,7 @@ internal static class ClusterMembershipCheck
         if (found.Map.IsEmpty)
             return count != 1 || Count(found.FirstNodes) == 1 ? null : NotFormed(path, found.FirstNodes);
         if (!ClusterMap.TryDecode(found.Map.Span, out ClusterMap? map))
-            return null; // Who needs the map says what is wrong with it.
+            return null; // The code that loads the map reports this error.
         int members = map.Nodes.Count + map.Removed.Count;
         return count <= Math.Max(members, 1) ? null
             : $"{path} belongs to another cluster: that cluster never had more members than {members}, but "
@@ -31,7 +36,10 @@ internal static class ClusterMembershipCheck
             + "create a new cluster from the listed nodes, use an empty --data directory.";
     }
 
-    /// <summary>A first node that forgot the others would make a cluster alone, while they wait for it or have it in their map already.</summary>
+    /// <summary>
+    /// The error for a node that restarts without its peers' addresses. It would form a cluster alone, while the others
+    /// wait for it or already list it in their map.
+    /// </summary>
     private static string NotFormed(string path, string had) => had.Length > 0
         ? $"{path} belongs to a node that is forming a cluster with the first nodes {had}, but --first-nodes is not "
             + $"set. {Unchanged} Start with --first-nodes, or use another --data directory."

@@ -6,16 +6,19 @@ using Torc.Storage.Disk;
 
 namespace Torc.Server.Platform.Data;
 
-/// <summary>What a node asks of a directory before it uses it.</summary>
-/// <param name="FirstNodes">Peer addresses of the first nodes, sorted, joined by commas.</param>
-/// <param name="ShardCount">Shards to make when the directory is new.</param>
-/// <param name="SegmentBytes">Bytes of a segment when the directory is new.</param>
+/// <summary>The settings that a data directory is created with or checked against.</summary>
+/// <param name="FirstNodes">
+/// The peer addresses of the nodes that create the cluster, sorted and comma-separated.
+/// </param>
+/// <param name="ShardCount">The number of shards for a new directory.</param>
+/// <param name="SegmentBytes">The log segment size for a new directory.</param>
 public sealed record DataDirectoryOptions(string FirstNodes, ushort ShardCount, long SegmentBytes);
 
 /// <summary>
-/// The directory of one node, locked for this process: the identity, the vote, a reserve of space for those, and one subdirectory for each shard's log.
-/// <see cref="Open"/> changes nothing but the lock file; <see cref="BeginStart"/> makes the start's incarnation
-/// durable, and no version may be stamped before it returned.
+/// A node's data directory, locked by this process. It contains the node's identity, its consensus vote, disk space
+/// reserved for those two files, and one subdirectory for each shard's log.
+/// <see cref="Open"/> changes nothing but the lock file. <see cref="BeginStart"/> persists this run's incarnation
+/// number, and must return before the node issues any timestamp.
 /// </summary>
 public sealed class DataDirectory : IDisposable
 {
@@ -42,12 +45,15 @@ public sealed class DataDirectory : IDisposable
 
     internal NodeEncryption Encryption { get; private set; } = new(KeyRing.Empty);
 
-    /// <summary>Answers <see cref="IDisk.Retire"/> for the disks of shards that are made from now on: it gets the shard, and the name that the file has on the disk.</summary>
+    /// <summary>
+    /// Handles <see cref="IDisk.Retire"/> for the shard disks that are opened after it is set. It receives the shard,
+    /// the file's name on disk and its used bytes.
+    /// </summary>
     internal Func<int, string, int, bool>? Retiring { get; set; }
 
     internal long FreeBytes => _disk.FreeBytes;
 
-    /// <summary>True when the directory was empty: nothing was ever acknowledged out of it.</summary>
+    /// <summary>True if the directory was empty, so that it has never held an acknowledged write.</summary>
     public bool IsNew { get; }
 
     /// <summary>
@@ -69,7 +75,8 @@ public sealed class DataDirectory : IDisposable
             if (identity is not null && ClusterMembershipCheck.FindProblem(full, identity, wish.FirstNodes) is { } problem)
                 throw new DataDirectoryException(problem);
             if (identity is { Map.IsEmpty: true })
-                identity = identity with { FirstNodes = wish.FirstNodes }; // The cluster that they make is not made yet.
+                // The list may still change, because the cluster has not formed yet.
+                identity = identity with { FirstNodes = wish.FirstNodes };
             return new DataDirectory(full, directoryLock, disk, identity ?? Fresh(wish, random), identity is null);
         }
         catch
@@ -80,7 +87,10 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Before <see cref="BeginStart"/>; changes nothing. Throws <see cref="DataDirectoryException"/> when a file has a key that is not among these.</summary>
+    /// <summary>
+    /// Sets the encryption keys, without changing any file. Call it before <see cref="BeginStart"/>. Throws
+    /// <see cref="DataDirectoryException"/> if a file needs a key that is missing.
+    /// </summary>
     internal void UseKeys(KeyRing keys)
     {
         Encryption = new NodeEncryption(keys);
@@ -104,12 +114,12 @@ public sealed class DataDirectory : IDisposable
         new ShardSwitch(folders, Replace).Run(Identity, count, copy);
     }
 
-    /// <summary>Counts this start and makes it durable.</summary>
+    /// <summary>Increments the start counter, and persists the new incarnation number.</summary>
     public void BeginStart(SeededRandom random)
     {
         Identity next = _found.WithNextStart((uint)random.Next()).WithEncryption(Encryption.IsInUse);
 
-        // The vote first: a directory is one from the moment on that it has an identity, and then it has a vote.
+        // Write the vote file first, so that a directory with an identity always has a vote file too.
         if (IsNew || (next.HasVote && !_found.HasVote && ReadVote(isAlone: false) is null))
             SaveVote(VoteFile.None);
         Replace(next);
@@ -118,8 +128,13 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Makes a newer cluster map durable.</summary>
     public void SaveMap(ReadOnlySpan<byte> map) => Replace(Identity.WithMap(map));
 
-    /// <summary>What this node last promised or accepted as a voter; null when it never did.</summary>
-    /// <param name="isAlone">By its map no other node votes with it: then a lost vote can break no promise to anybody.</param>
+    /// <summary>
+    /// Reads this node's last promise or accepted proposal as a voter. Returns null if there is none.
+    /// </summary>
+    /// <param name="isAlone">
+    /// Whether this node is the only voter in its map. A missing vote file is then tolerated, because no other node
+    /// relies on its promises.
+    /// </param>
     public AcceptorState? ReadVote(bool isAlone) => IsNew ? null : VoteFile.Read(_disk, Path, mayBeMissing: isAlone || !Identity.HasVote);
 
     /// <summary>Makes a vote durable.</summary>
@@ -129,13 +144,15 @@ public sealed class DataDirectory : IDisposable
             throw new DataDirectoryException($"{Path} has no space to save the node's vote. Free some space.");
     }
 
-    /// <summary>The space for maps and votes on a full disk is there.</summary>
+    /// <summary>Whether the space that lets maps and votes be saved on a full disk is fully reserved.</summary>
     public bool HasReserve => _reserve.IsWhole;
 
-    /// <summary>Takes that space, as far as there is some.</summary>
+    /// <summary>Reserves space for maps and votes, as far as free space allows.</summary>
     public void TakeReserve() => _reserve.TryFill();
 
-    /// <summary>The disk of one shard's log, made when it is missing. Owned by this directory.</summary>
+    /// <summary>
+    /// Opens the disk for one shard's log, creating its folder if necessary. This object owns the disk.
+    /// </summary>
     public IDisk ShardDisk(int shard)
     {
         Check.That(shard >= 0 && shard < Identity.ShardCount && !Identity.IsSwitchingShards);
@@ -173,7 +190,10 @@ public sealed class DataDirectory : IDisposable
         };
     }
 
-    /// <summary>A directory without identity must be empty, so that a mistyped --data never mixes with somebody's files.</summary>
+    /// <summary>
+    /// Requires a directory without an identity file to be empty, so that a mistyped --data never mixes Torc's files
+    /// with others.
+    /// </summary>
     private static void RefuseForeignFiles(string path)
     {
         if (!Directory.Exists(path))
@@ -208,7 +228,10 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Prefers the append-only files, as Redis does, because they are newer than a snapshot.</summary>
+    /// <summary>
+    /// Returns the path of Redis data in a directory, or null. Like Redis, it prefers append-only files, because they
+    /// are newer than a snapshot.
+    /// </summary>
     internal static string? FindRedisData(string path)
     {
         string[] patterns = ["appendonlydir", "*.aof", "dump.rdb", "*.rdb"];

@@ -6,7 +6,10 @@ namespace Torc.Server.Platform.Data;
 /// <summary>Reads the small files of a data directory.</summary>
 internal static class DirectoryFile
 {
-    /// <summary>Null when there is no such file. Throws <see cref="DataDirectoryException"/> when it cannot be read whole.</summary>
+    /// <summary>
+    /// Returns a file's contents, or null if it does not exist. Throws <see cref="DataDirectoryException"/> if it
+    /// cannot be read completely.
+    /// </summary>
     internal static byte[]? Read(IDisk disk, string directory, string name, int bytesMax, string whatToDo)
     {
         byte[]? bytes = ReplacedFile.Read(disk, name, bytesMax, out string problem);

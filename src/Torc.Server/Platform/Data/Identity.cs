@@ -5,16 +5,17 @@ using Torc.Base;
 namespace Torc.Server.Platform.Data;
 
 /// <summary>
-/// Who a data directory belongs to, and what is fixed for its life. Made once, changed only by
+/// Identifies the node that owns a data directory, and records its fixed parameters. Created once, and changed only by
 /// <see cref="WithNextStart"/>, <see cref="WithEncryption"/>, <see cref="WithMap"/> and <see cref="ShardSwitch"/>.
 /// The bytes (little-endian):
 /// <code>
 ///   0  "TORCNODE"                      8   magic
-///   8  format version                  4   2; 1: made before VOTE was made with the directory; 3: as 2, and logs may be encrypted; others are refused
-///                                          256 is added while the shards are being switched
+///   8  format version                  4   1: created without a VOTE file; 2: current; 3: like 2, but logs may be
+///                                          encrypted. Other versions are refused. 256 is added while the shard
+///                                          count is being changed
 ///  12  birth                           4   random; the directory's identity in the cluster map
-///  16  incarnation seed                4   random; drawn anew at every start
-///  20  start counter                   2   starts, modulo 65,536
+///  16  incarnation seed                4   random; regenerated at every start
+///  20  start counter                   2   number of starts, modulo 65,536
 ///  22  shard count                     2
 ///  24  segment bytes                   8
 ///  32  first nodes                     4 + n   their sorted list, joined by commas (UTF-8)
@@ -26,26 +27,33 @@ public sealed record Identity
 {
     public const uint CurrentFormat = 2;
 
-    /// <summary>Of directories that may hold encrypted files. Older versions refuse it; they would take those files for missing.</summary>
+    /// <summary>
+    /// The format of directories that may contain encrypted files. Older versions refuse it, because they would treat
+    /// those files as missing.
+    /// </summary>
     public const uint EncryptedFormat = 3;
 
-    /// <summary>Of directories that were made without a vote: in those, none may mean that the node never voted.</summary>
+    /// <summary>
+    /// The format of directories that were created without a VOTE file, where a missing file can simply mean that the
+    /// node never voted.
+    /// </summary>
     private const uint FormatWithoutVote = 1;
     private const uint SwitchingFlag = 256;
     public const int BytesMax = 16 << 20;
     private static ReadOnlySpan<byte> Magic => "TORCNODE"u8;
 
-    /// <summary>Stays what it was when the directory was made, unless encryption begins or ends.</summary>
+    /// <summary>The directory's format version. It changes only when encryption is turned on or off.</summary>
     public uint Format { get; init; } = CurrentFormat;
 
-    /// <summary>The directory has held a vote from its first start on.</summary>
+    /// <summary>Whether the format guarantees that a VOTE file exists.</summary>
     public bool HasVote => Format > FormatWithoutVote;
 
+    /// <summary>A random ID chosen when the directory is created. It lets the cluster detect a wiped node.</summary>
     public required uint Birth { get; init; }
 
     public required uint IncarnationSeed { get; init; }
 
-    /// <summary>How often the node started, this start included, modulo 65,536.</summary>
+    /// <summary>The number of times that the node has started, including this start, modulo 65,536.</summary>
     public required ushort StartCounter { get; init; }
 
     public required ushort ShardCount { get; init; }
@@ -55,21 +63,26 @@ public sealed record Identity
     /// </summary>
     public bool IsSwitchingShards { get; init; }
 
-    /// <summary>Bytes of a segment file of every shard's log.</summary>
+    /// <summary>The size of a segment file in every shard's log.</summary>
     public required long SegmentBytes { get; init; }
 
-    /// <summary>Peer addresses of the nodes that made the cluster, as they were then, sorted, joined by commas. Empty: this node joined it.</summary>
+    /// <summary>
+    /// The original peer addresses of the nodes that created the cluster, sorted and comma-separated. Empty if this
+    /// node joined later.
+    /// </summary>
     public required string FirstNodes { get; init; }
 
     /// <summary>The newest cluster map the node held, encoded; empty before the cluster formed.</summary>
     public required ReadOnlyMemory<byte> Map { get; init; }
 
-    /// <summary>48 bits that no other start of this node had: the incarnation of its actor.</summary>
+    /// <summary>
+    /// A 48-bit number that is unique to this start of the node. It is part of every timestamp that the node issues.
+    /// </summary>
     public ulong Incarnation => ((ulong)IncarnationSeed << 16) | StartCounter;
 
     /// <summary>
-    /// The identity of the next start. The counter alone would be repeated by a data directory that was put back to an earlier state, and the
-    /// seed alone by chance after many starts; together they are not.
+    /// Returns the identity for the next start. The incarnation needs both parts: the counter would repeat if the
+    /// directory were restored to an earlier state, and the random seed could collide after many starts.
     /// </summary>
     public Identity WithNextStart(uint freshSeed) => this with { StartCounter = unchecked((ushort)(StartCounter + 1)), IncarnationSeed = freshSeed };
 
@@ -92,7 +105,10 @@ public sealed record Identity
         to.WriteUInt32(Crc32C.Compute(to.Written[start..]));
     }
 
-    /// <summary>False: the bytes are no identity of this format, and <paramref name="problem"/> says why.</summary>
+    /// <summary>
+    /// Decodes an identity. Returns false, with the reason in <paramref name="problem"/>, if the bytes are invalid or
+    /// in an unsupported format.
+    /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out Identity? identity, out string problem)
     {
         identity = null;

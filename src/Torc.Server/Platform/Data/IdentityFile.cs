@@ -4,7 +4,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Server.Platform.Data;
 
-/// <summary>Reads and replaces the identity of a data directory.</summary>
+/// <summary>Reads and encodes the file that holds a data directory's identity.</summary>
 public static class IdentityFile
 {
     public const string FileName = "IDENTITY";
@@ -15,7 +15,10 @@ public static class IdentityFile
         + "damaged the file, start with an empty --data directory, and the node will fetch its data from the other "
         + "replicas.";
 
-    /// <summary>Null when the directory has no identity. Throws <see cref="DataDirectoryException"/> when it cannot be understood.</summary>
+    /// <summary>
+    /// Returns the identity, or null if the directory has none. Throws <see cref="DataDirectoryException"/> if the file
+    /// is invalid.
+    /// </summary>
     public static Identity? Read(IDisk disk, string directory)
     {
         if (DirectoryFile.Read(disk, directory, FileName, Identity.BytesMax, WhatToDo) is not { } bytes)

@@ -4,14 +4,15 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Data;
 
 /// <summary>
-/// Where the first version, which knew neither quotes nor comments nor <c>~</c>, made the data directory that a settings file names: <c>data = "/x"</c> was a directory with
-/// quotes in its name. A node whose data is there must not begin anew at the right place.
+/// Detects data that Torc's first version stored under a misparsed path. That version did not interpret quotes,
+/// comments or <c>~</c> in the settings file, so <c>data = "/x"</c> created a directory with quotes in its name. A node
+/// whose data is there must not start empty at the correct path.
 /// </summary>
 internal static class LegacyDataPath
 {
     private const string NodesOfDev = "node-*";
 
-    /// <summary>Throws when data is there, and none where it should be.</summary>
+    /// <summary>Throws if the legacy path contains node data and the configured path does not.</summary>
     internal static void Check(SettingValues settings)
     {
         WrittenValue data = settings.Written(SettingTable.Data);
@@ -25,13 +26,14 @@ internal static class LegacyDataPath
                 + $"Nothing was changed. Move it: mv -T -- {Quoted(made)} {Quoted(meant)}");
     }
 
-    /// <summary>A node's data is there, or that of a development cluster.</summary>
+    /// <summary>Whether a directory contains the data of a node or of a development cluster.</summary>
     internal static bool HoldsNode(string path)
     {
         try
         {
             return Directory.Exists(path)
-                && Directory.EnumerateDirectories(path, NodesOfDev).Prepend(path).Any(static directory => File.Exists(Path.Combine(directory, IdentityFile.FileName)));
+                && Directory.EnumerateDirectories(path, NodesOfDev).Prepend(path)
+                    .Any(static directory => File.Exists(Path.Combine(directory, IdentityFile.FileName)));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -39,6 +41,6 @@ internal static class LegacyDataPath
         }
     }
 
-    /// <summary>For a shell.</summary>
+    /// <summary>Quotes a path for a POSIX shell.</summary>
     private static string Quoted(string path) => $"'{path.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 }

@@ -1,11 +1,17 @@
 namespace Torc.Server.Platform.Data;
 
-/// <summary>What a node said once in the life of its data directory and need not say at every start: a file with a line each.</summary>
+/// <summary>
+/// Remembers which notices a node has already logged, so that they are not repeated at every start. They are stored one
+/// per line in the file TOLD in the data directory.
+/// </summary>
 internal static class OneTimeNotices
 {
     private const string FileName = "TOLD";
 
-    /// <summary>True the first time. A directory that cannot be written hears it again.</summary>
+    /// <summary>
+    /// Records a notice, and returns true if it is new. If the file cannot be written, the notice counts as new every
+    /// time.
+    /// </summary>
     internal static bool IsNews(string directory, string what)
     {
         string file = Path.Combine(directory, FileName);
@@ -17,7 +23,7 @@ internal static class OneTimeNotices
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // To say it again does no harm.
+            // Repeating the notice is harmless.
         }
         return true;
     }

@@ -3,21 +3,21 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Data;
 
 /// <summary>
-/// Space that a data directory holds back for its own small files. It is one file of zeros. When the disk has no room for a write, the file gives up as much as the
-/// write needs, and takes that back as soon as there is room. Without it a member whose disk is full could remember no map, and every change of the
-/// cluster would wait for it.
+/// A file of zeros that reserves disk space for a data directory's small metadata files. When a write finds the disk
+/// full, the reserve shrinks by the size of the write, and it grows back as soon as space is free. Without it, a member
+/// with a full disk could not save a cluster map, and would block every cluster change.
 /// </summary>
 /// <remarks>
-/// A file that is replaced needs room for the new one beside the old one for a moment only: the old one's is taken back at once. So the reserve lasts
-/// however often that is done while the disk stays full; somebody who takes each byte that gets free has to do so many times in those moments.
-/// Thread-safe.
+/// Replacing a file needs space for both versions only briefly, and the reserve then immediately reclaims the old
+/// version's space. It therefore lasts for any number of replacements on a full disk, unless another writer repeatedly
+/// takes the freed space within that short window. Thread-safe.
 /// </remarks>
 internal sealed class SpaceReserve : IDisposable
 {
     public const string FileName = "RESERVE";
     public const int Bytes = 1 << 20;
 
-    /// <summary>What is given up and taken back at a time.</summary>
+    /// <summary>The unit in which the reserve shrinks and grows.</summary>
     private const int PieceBytes = 64 << 10;
 
     private static readonly byte[] Zeros = new byte[PieceBytes];
@@ -26,7 +26,7 @@ internal sealed class SpaceReserve : IDisposable
     private IDiskFile? _file;
     private bool _isDisposed;
 
-    /// <summary>Finds what an earlier run held back, and changes nothing.</summary>
+    /// <summary>Opens the reserve file of an earlier run, if there is one, without changing it.</summary>
     public SpaceReserve(IDisk disk)
     {
         _disk = disk;
@@ -34,10 +34,12 @@ internal sealed class SpaceReserve : IDisposable
             _file = disk.Open(FileName);
     }
 
-    /// <summary>Nothing of it was given up, or all was taken back.</summary>
+    /// <summary>Whether the reserve has its full size.</summary>
     public bool IsWhole => _file is { Length: >= Bytes };
 
-    /// <summary>Replaces a file of the directory, with what is held back if there is no other room. As <see cref="ReplacedFile.Write"/>.</summary>
+    /// <summary>
+    /// Replaces a file like <see cref="ReplacedFile.Write"/>, but uses reserved space if the disk is full.
+    /// </summary>
     public DiskOutcome Write(string name, ReadOnlySpan<byte> bytes)
     {
         lock (_gate)
@@ -50,7 +52,9 @@ internal sealed class SpaceReserve : IDisposable
         }
     }
 
-    /// <summary>Takes what is missing, as far as there is room. Does nothing while a file is written.</summary>
+    /// <summary>
+    /// Grows the reserve to its full size, as far as free space allows. Does nothing while a write is in progress.
+    /// </summary>
     public void TryFill()
     {
         if (!_gate.TryEnter())

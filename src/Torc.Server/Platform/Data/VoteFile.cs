@@ -6,8 +6,9 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Data;
 
 /// <summary>
-/// What this node promised and accepted as a voter on the cluster map: <see cref="AcceptorState"/>, then a CRC-32C of it. It is made with the data directory,
-/// before the identity; a node whose file is damaged or missing must not start, because it could break its word.
+/// Stores this node's Paxos promises and accepted proposals for the cluster map: an <see cref="AcceptorState"/>
+/// followed by its CRC-32C. The file is created with the data directory, before the identity file. A node must not
+/// start if the file is damaged or missing, because it could violate its promises.
 /// </summary>
 public static class VoteFile
 {
@@ -20,10 +21,13 @@ public static class VoteFile
         "Nothing was changed. Start the node with an empty data directory: it rejoins under the same address and "
             + "fetches its data from the other replicas.";
 
-    /// <summary>Of a node that never voted: it belongs to no epoch, so it binds to nothing.</summary>
+    /// <summary>The state of a node that has never voted. It belongs to no epoch, so it constrains no vote.</summary>
     public static AcceptorState None { get; } = new(Epoch: 0, Birth: 0, Ballot.None, Ballot.None, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Null when there is no file and none is needed. Throws <see cref="DataDirectoryException"/> when the file cannot be trusted.</summary>
+    /// <summary>
+    /// Reads the vote. Returns null if the file is missing and that is allowed. Throws
+    /// <see cref="DataDirectoryException"/> if the file is damaged, or missing when it is required.
+    /// </summary>
     public static AcceptorState? Read(IDisk disk, string directory, bool mayBeMissing)
     {
         if (DirectoryFile.Read(disk, directory, FileName, BytesMax, WhatToDo) is not { } bytes)

@@ -1,4 +1,6 @@
 namespace Torc.Server.Platform.Disks;
 
-/// <summary>A data directory that this node may not use; the message is one line for the person who started it.</summary>
+/// <summary>
+/// Thrown when the node cannot use its data directory. The message is a single line for the operator.
+/// </summary>
 public sealed class DataDirectoryException(string message) : Exception(message);

@@ -5,8 +5,9 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Disks;
 
 /// <summary>
-/// Keeps a data directory to one process: an exclusive flock on its file <c>LOCK</c>, which the kernel drops with the
-/// process however it ends, so a lock is never left behind. The file holds the owner's process id, for the message only.
+/// Restricts a data directory to one process, with an exclusive flock on the file <c>LOCK</c>. The kernel releases the
+/// lock however the process exits, so it never goes stale. The file contains the owner's process ID, which is used only
+/// in error messages.
 /// </summary>
 public sealed class DirectoryLock : IDisposable
 {
@@ -42,7 +43,7 @@ public sealed class DirectoryLock : IDisposable
 
     private static void WriteProcessId(LibcFile file)
     {
-        // A full disk does not keep a node from starting: the number only serves the other process's message.
+        // Ignore a full disk, because the process ID is used only in another process's error message.
         if (file.SetLength(0) == DiskOutcome.Done)
             _ = file.Write(0, Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n"));
     }

@@ -11,8 +11,8 @@ internal static partial class Libc
 {
     internal const int ReadOnly = 0;
     internal const int ReadWrite = 2;
-    internal const int MakeFile = 0x40;
-    internal const int MustBeNew = 0x80;
+    internal const int MakeFile = 0x40; // O_CREAT
+    internal const int MustBeNew = 0x80; // O_EXCL
     internal const int CloseOnExecute = 0x80000;
 
     internal const int Interrupted = 4;
@@ -32,23 +32,27 @@ internal static partial class Libc
     internal const int RemoteInputOutputError = 121;
     internal const int QuotaExceeded = 122;
 
-    /// <summary>Flag of <see cref="ReadAtWith"/>: what is not in the page cache is an error.</summary>
+    /// <summary>
+    /// RWF_NOWAIT, a flag of <see cref="ReadAtWith"/>: fail instead of blocking if the data is not in the page cache.
+    /// </summary>
     internal const int WithoutWaiting = 8;
 
-    /// <summary>Advice: read it into the page cache, and do not wait for that.</summary>
+    /// <summary>POSIX_FADV_WILLNEED: read the range into the page cache asynchronously.</summary>
     internal const int WillNeed = 3;
 
-    /// <summary>Advice: remove clean pages from the page cache.</summary>
+    /// <summary>POSIX_FADV_DONTNEED: remove clean pages from the page cache.</summary>
     internal const int DontNeed = 4;
 
-    /// <summary>In the place of a directory's descriptor.</summary>
+    /// <summary>AT_FDCWD: a directory descriptor that stands for the current working directory.</summary>
     internal const int WorkingDirectory = -100;
 
     internal const int SeekEnd = 2;
     internal const int LockExclusive = 2;
     internal const int LockWithoutWaiting = 4;
 
-    /// <summary>Read and write for the owner, read for the group: what a data file is made with.</summary>
+    /// <summary>
+    /// The permissions of new data files (0640): read and write for the owner, and read for the group.
+    /// </summary>
     internal const uint DataFileMode = 0b110_100_000;
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
@@ -155,13 +159,15 @@ internal static partial class Libc
     /// <summary>The error number of the last call that failed on this thread.</summary>
     internal static int LastError => Marshal.GetLastPInvokeError();
 
-    /// <summary>An error number as words and number, e.g. <c>No space left on device (errno 28)</c>.</summary>
+    /// <summary>Formats an error number, for example as <c>No space left on device (errno 28)</c>.</summary>
     internal static string Describe(int error) => $"{Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
 
     /// <summary>True for the errors that mean "this device has no room", not "this device is broken".</summary>
     internal static bool IsFull(int error) => error is NoSpaceLeft or QuotaExceeded;
 
-    /// <summary>True for the errors that mean "these bytes cannot be had": bad sector, failed checksum, damaged file system.</summary>
+    /// <summary>
+    /// True for errors that mean that the data is unreadable: a bad sector, a failed checksum or a damaged file system.
+    /// </summary>
     internal static bool IsUnreadable(int error) =>
         error is InputOutputError or NoData or BadMessage or StructureNeedsCleaning or RemoteInputOutputError;
 

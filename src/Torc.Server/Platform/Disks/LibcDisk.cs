@@ -3,10 +3,10 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Disks;
 
 /// <summary>
-/// <see cref="IDisk"/> over one real directory. Every call of the C library is checked: what the storage engine can
-/// live with is an outcome, everything else is a <see cref="DiskFailedException"/> that names the file, the call and
-/// the error. The directory itself is held open, so a rename of a parent does not move the node's files under it.
-/// Thread-safe: the kernel's calls take explicit offsets and names, and nothing else is kept.
+/// An <see cref="IDisk"/> backed by one real directory. Every libc call is checked. Errors that the storage engine can
+/// handle are returned as a <see cref="DiskOutcome"/>, and all others throw a <see cref="DiskFailedException"/> that
+/// names the file, the call and the error. The directory is kept open, so renaming a parent does not affect access to
+/// the files. Thread-safe, because the system calls take explicit offsets and names, and there is no other state.
 /// </summary>
 public sealed class LibcDisk : IDisk, IDisposable
 {
@@ -20,7 +20,7 @@ public sealed class LibcDisk : IDisk, IDisposable
         _directory = directory;
     }
 
-    /// <summary>Answers <see cref="Retire"/>.</summary>
+    /// <summary>An optional callback that implements <see cref="Retire"/>.</summary>
     internal Func<string, int, bool>? Retiring { get; set; }
 
     public long FreeBytes
@@ -110,7 +110,10 @@ public sealed class LibcDisk : IDisk, IDisposable
 
     public bool Retire(string name, int usedBytes) => Retiring?.Invoke(name, usedBytes) ?? true;
 
-    /// <summary>A failed sync is never tried again: the kernel may have dropped what it could not write.</summary>
+    /// <summary>
+    /// Syncs the directory. A failed sync is never retried, because the kernel may have discarded the data that it
+    /// could not write.
+    /// </summary>
     public void SyncDirectory()
     {
         if (Libc.Sync(_directory) != 0)
@@ -125,7 +128,7 @@ public sealed class LibcDisk : IDisk, IDisposable
         _ = Libc.Close(_directory);
     }
 
-    /// <summary>Repeats a call that a signal interrupted. Not for syncs, and not for close.</summary>
+    /// <summary>Retries a call that fails with EINTR. Must not be used for syncs or for close.</summary>
     internal static int Retry(Func<int> call)
     {
         int result;
@@ -135,7 +138,10 @@ public sealed class LibcDisk : IDisk, IDisposable
         return result;
     }
 
-    /// <summary>Without a descriptor left it waits a while for one: those of clients come back all the time.</summary>
+    /// <summary>
+    /// Opens a file. If no file descriptor is available, retries for a few seconds, because closing client connections
+    /// keep freeing descriptors.
+    /// </summary>
     private int OpenAt(string name, int flags, uint mode)
     {
         const int pauseMs = 20, triesMax = 250;

@@ -13,10 +13,10 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
     private static readonly byte[] Zeros = GC.AllocateArray<byte>(ZerosBytes, pinned: true);
     private static int _open;
     private long _length = LengthOf(path, descriptor);
-    private long _cachedTo; // a hint: threads may race for it
+    private long _cachedTo; // The end of the last readahead. Races are harmless.
     private int _disposed;
 
-    /// <summary>Files of the process that are open just now.</summary>
+    /// <summary>The number of instances that are currently open in this process.</summary>
     internal static int OpenCount => Volatile.Read(ref _open);
 
     public long Length => Interlocked.Read(ref _length);
@@ -76,7 +76,10 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
         }
     }
 
-    /// <summary>fdatasync, once: a failed sync stops the node, and so does an interrupted one (what it did is unknown).</summary>
+    /// <summary>
+    /// Calls fdatasync without retrying. Any failure stops the node, including EINTR, because the state of the data is
+    /// then unknown.
+    /// </summary>
     public void Sync()
     {
         if (Libc.SyncData(descriptor) != 0)
@@ -107,7 +110,7 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
 
     public void Dispose()
     {
-        // Data was synced before by whoever needs it; the result of close says nothing that could still be acted on.
+        // Ignore the result of close, because callers that need durability have already synced.
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
             _ = Libc.Close(descriptor);
@@ -116,9 +119,10 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
     }
 
     /// <summary>
-    /// Takes the space (fallocate, which finds a full disk at once and keeps the file in few pieces), then writes
-    /// zeros over it: a sync of overwritten bytes needs no change of the file system's own records, which makes it
-    /// several times faster than one of fresh space. Without <paramref name="writesZeros"/> only where space cannot be taken otherwise.
+    /// Preallocates the file with fallocate, which detects a full disk immediately and limits fragmentation, and then
+    /// fills it with zeros. Syncing overwritten blocks needs no file system metadata update, so it is several times
+    /// faster than syncing new blocks. If <paramref name="writesZeros"/> is false, zeros are written only if fallocate
+    /// is unsupported.
     /// </summary>
     internal DiskOutcome TakeSpace(long length, bool writesZeros)
     {
@@ -162,8 +166,9 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
     }
 
     /// <summary>
-    /// To write a part of a block the kernel first reads it, unless it is cached. A log's file was filled long before its use, and may have left the cache: small appends
-    /// would then wait for the disk at every block.
+    /// Reads ahead of small writes. The kernel must read an uncached block before it can write part of it. A log file
+    /// is zero-filled long before its use and may have left the page cache, so small appends would otherwise wait for
+    /// the disk at every block.
     /// </summary>
     private void CacheAhead(long offset)
     {

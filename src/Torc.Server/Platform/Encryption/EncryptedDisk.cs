@@ -5,10 +5,12 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// An <see cref="IDisk"/> around another one, on which the files that hold records (<see cref="LogFiles"/>) are encrypted. The store sees the names, offsets and
-/// lengths that it would see without it. Each use of a file has a salt of its own (<see cref="StoredName"/>), and so a key stream of its own.
-/// A file is <i>outdated</i> when it is not as a new one would be: in clear, or under a previous key. The store compacts such a segment, and its file is
-/// overwritten with zeros before it is used again. Thread-safe as far as two threads do not change one name.
+/// An <see cref="IDisk"/> wrapper that encrypts the files containing records (<see cref="LogFiles"/>). The store sees
+/// the same names, offsets and lengths as without encryption. A file gets a new salt (<see cref="StoredName"/>), and
+/// therefore a new key stream, each time it is reused.
+/// A file is <i>outdated</i> if it does not match the current key, for example because it is unencrypted or uses a
+/// previous key. The store compacts such a segment, and its file becomes a <i>spare</i> (a file kept for reuse), which
+/// is overwritten with zeros. Thread-safe, provided that no two threads modify the same file name.
 /// </summary>
 internal sealed class EncryptedDisk : IDisk
 {
@@ -20,10 +22,13 @@ internal sealed class EncryptedDisk : IDisk
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
-    /// <summary>Changes nothing. Throws <see cref="DataDirectoryException"/> when a file is there twice.</summary>
-    /// <param name="disk">The real one. Nobody else may make or rename files that hold records there.</param>
-    /// <param name="keys">To read and to write with.</param>
-    /// <param name="path">Of the directory, for messages.</param>
+    /// <summary>
+    /// Lists the existing files without changing them. Throws <see cref="DataDirectoryException"/> if two files have
+    /// the same logical name.
+    /// </summary>
+    /// <param name="disk">The underlying disk. No other code may create or rename record files on it.</param>
+    /// <param name="keys">The keys for reading and writing.</param>
+    /// <param name="path">The directory's path, for error messages.</param>
     internal EncryptedDisk(IDisk disk, KeyRing keys, string path)
     {
         (_disk, _keys, _path) = (disk, keys, path);
@@ -40,7 +45,7 @@ internal sealed class EncryptedDisk : IDisk
 
     public long FreeBytes => _disk.FreeBytes;
 
-    /// <summary>Files that are not as a new one would be, with the lengths that they had at the start.</summary>
+    /// <summary>The key ID of each outdated file, and its length at startup.</summary>
     internal List<(string KeyId, long Bytes)> Outdated
     {
         get
@@ -52,14 +57,19 @@ internal sealed class EncryptedDisk : IDisk
 
     internal bool HasEncryptedFile => Stored().Any(static stored => stored.IsEncrypted);
 
-    /// <summary>Throws <see cref="DataDirectoryException"/> when a file cannot be read with these keys. A spare is never read.</summary>
+    /// <summary>
+    /// Throws <see cref="DataDirectoryException"/> if a file needs a key that is missing. Spares are skipped, because
+    /// they are never read.
+    /// </summary>
     internal void CheckKeys()
     {
         foreach (StoredName stored in Stored().Where(static stored => stored.IsEncrypted && !LogFiles.IsSpare(stored.Name)))
             KeyOf(stored);
     }
 
-    /// <summary>Overwrites the spares that are outdated. For when the store has opened, and before its maintenance runs.</summary>
+    /// <summary>
+    /// Erases the outdated spares. Call it after the store has opened, and before its maintenance starts.
+    /// </summary>
     internal void RenewSpares()
     {
         foreach (StoredName stored in Stored().Where(static stored => LogFiles.IsSpare(stored.Name)))
@@ -67,7 +77,8 @@ internal sealed class EncryptedDisk : IDisk
     }
 
     public IReadOnlyList<DiskFileInfo> List() =>
-        [.. _disk.List().Select(static file => file with { Name = StoredName.Parse(file.Name).Name }).OrderBy(static file => file.Name, StringComparer.Ordinal)];
+        [.. _disk.List().Select(static file => file with { Name = StoredName.Parse(file.Name).Name })
+            .OrderBy(static file => file.Name, StringComparer.Ordinal)];
 
     public IDiskFile Open(string name)
     {
@@ -78,7 +89,9 @@ internal sealed class EncryptedDisk : IDisk
             if (!_entries.TryGetValue(name, out entry))
                 return _disk.Open(name);
             _entries[name] = entry with { IsUnwritten = false };
-            isOutdated = IsOutdated(entry.Stored) || (LogFiles.HintOf(name) is { } hint && _entries.TryGetValue(hint, out Entry index) && IsOutdated(index.Stored));
+            isOutdated = IsOutdated(entry.Stored)
+                || (LogFiles.HintOf(name) is { } hint && _entries.TryGetValue(hint, out Entry index)
+                && IsOutdated(index.Stored));
         }
         KeyStream? stream = StreamOf(entry.Stored);
         return new EncryptedFile(_disk.Open(entry.Stored.OnDisk), stream, entry.IsUnwritten) { IsOutdated = isOutdated };
@@ -113,7 +126,8 @@ internal sealed class EncryptedDisk : IDisk
         if (!LogFiles.HoldsRecords(name))
             return;
 
-        // The next file of this name has another salt. After a loss of power both could be there otherwise.
+        // The next file with this name gets another salt, and so another name on disk. Without this sync, both could
+        // exist after a power loss.
         _disk.SyncDirectory();
         lock (_gate)
             _entries.Remove(name);
@@ -137,7 +151,7 @@ internal sealed class EncryptedDisk : IDisk
             return outcome;
         if (outcome != DiskOutcome.Done)
         {
-            _disk.SyncDirectory(); // It may have been made and deleted: as above.
+            _disk.SyncDirectory(); // The file may have been created and deleted again. See Delete.
             return outcome;
         }
         lock (_gate)
@@ -146,13 +160,16 @@ internal sealed class EncryptedDisk : IDisk
         return outcome;
     }
 
-    /// <summary>An outdated spare still has all that its segment held. It keeps its old key id until the zeros are durable, so that a crash leaves it to the next start.</summary>
+    /// <summary>
+    /// Erases an outdated spare, which still contains its old records. The file keeps its old key ID until the zeros
+    /// are durable, so that the next start erases it again after a crash.
+    /// </summary>
     private void Renew(string spare)
     {
         StoredName stored = Find(spare);
         if (!IsOutdated(stored))
             return;
-        _disk.SyncDirectory(); // No crash may bring it back as a segment.
+        _disk.SyncDirectory(); // Persist the rename first, so that a crash cannot bring the file back as a segment.
         using (IDiskFile file = _disk.Open(stored.OnDisk))
         {
             Erase(file);
@@ -171,7 +188,8 @@ internal sealed class EncryptedDisk : IDisk
             if (file.Write(offset, zeros.AsSpan(0, (int)Math.Min(ZerosBytes, length - offset))) == DiskOutcome.Done)
                 continue;
 
-            // A full file system that writes nothing in place. The file gives its space back, and takes it again when it is written.
+            // On a full copy-on-write file system, even an overwrite fails. Truncate and extend the file instead, which
+            // frees its blocks until they are written again.
             if (file.SetLength(offset) != DiskOutcome.Done || file.SetLength(length) != DiskOutcome.Done)
                 throw new DiskFailedException(
                     "a spare log file cannot be overwritten or truncated because the disk is full");
@@ -207,10 +225,11 @@ internal sealed class EncryptedDisk : IDisk
     private KeyStream? StreamOf(StoredName stored) => stored.IsEncrypted ? KeyOf(stored).StreamOf(Convert.FromHexString(stored.Salt)) : null;
 
     private EncryptionKey KeyOf(StoredName stored) =>
-        _keys.Find(stored.KeyId) ?? throw new DataDirectoryException($"{Path.Combine(_path, stored.OnDisk)} is encrypted with key {stored.KeyId}, {_keys.WhyMissing()}");
+        _keys.Find(stored.KeyId) ?? throw new DataDirectoryException(
+            $"{Path.Combine(_path, stored.OnDisk)} is encrypted with key {stored.KeyId}, {_keys.WhyMissing()}");
 
-    /// <param name="Stored">Its name.</param>
-    /// <param name="Bytes">Its length when it was found or made.</param>
-    /// <param name="IsUnwritten">Its salt is new, and it has not been opened since.</param>
+    /// <param name="Stored">The file's name, key ID and salt.</param>
+    /// <param name="Bytes">The file's length when it was first listed or created.</param>
+    /// <param name="IsUnwritten">Whether the file has a new salt, and has not been opened since.</param>
     private readonly record struct Entry(StoredName Stored, long Bytes, bool IsUnwritten);
 }

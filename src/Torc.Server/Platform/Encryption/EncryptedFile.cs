@@ -6,12 +6,13 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// An open file of an <see cref="EncryptedDisk"/>. A key stream that hid two different texts gives both away, so this is checked here and not left to the store:
-/// only the first handle after a salt was drawn may write, not after it was cut, and bytes that it writes again must be the same.
+/// An open file of an <see cref="EncryptedDisk"/>. Encrypting two different plaintexts with the same key stream exposes
+/// both, so this class prevents reuse instead of trusting the store. Only the first handle after a new salt may write,
+/// it may not write after a truncation, and any bytes that it rewrites must be unchanged.
 /// </summary>
-/// <param name="file">On the real disk.</param>
-/// <param name="stream">Null for a file in clear.</param>
-/// <param name="isWritable">Nothing was ever written with this key stream.</param>
+/// <param name="file">The file on the underlying disk.</param>
+/// <param name="stream">The key stream, or null for an unencrypted file.</param>
+/// <param name="isWritable">True if nothing has been written with this key stream yet.</param>
 internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWritable) : IDiskFile
 {
     private const int WriteBytesMax = 256 << 10;
@@ -24,7 +25,7 @@ internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWr
 
     public bool IsOutdated { get; init; }
 
-    /// <summary>One thread at a time.</summary>
+    /// <summary>Encrypts and writes data. Only one thread may write at a time.</summary>
     public DiskOutcome Write(long offset, ReadOnlySpan<byte> data)
     {
         Check.That(_isWritable);
@@ -88,8 +89,9 @@ internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWr
     }
 
     /// <summary>
-    /// Space that was never written stays zeros, as the store expects of a new file: every run of two or more words of eight zero bytes at multiples of eight.
-    /// What was encrypted looks so with a chance of one in 2^128.
+    /// Decrypts in place, but leaves unwritten space as zeros, which the store expects in a new file. Any run of two or
+    /// more aligned 8-byte zero words counts as unwritten. Ciphertext matches that pattern with a probability of
+    /// 2^-128.
     /// </summary>
     private void Decrypt(long offset, Span<byte> bytes)
     {

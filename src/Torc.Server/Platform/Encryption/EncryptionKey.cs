@@ -4,8 +4,9 @@ using Torc.Base;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// A key of the operator. It encrypts nothing itself: each file has a key of its own, derived with HKDF-SHA-256 (RFC 5869) from this one and the file's salt.
-/// The id is derived in the same way, so it tells nothing of the key and may be shown.
+/// A master key supplied by the operator. It encrypts no data directly: each file's key is derived from it and the
+/// file's salt with HKDF-SHA-256 (RFC 5869). The key ID is derived in the same way, so it reveals nothing about the key
+/// and is safe to display.
 /// </summary>
 internal sealed class EncryptionKey
 {
@@ -23,7 +24,7 @@ internal sealed class EncryptionKey
         Id = Convert.ToHexStringLower(id);
     }
 
-    /// <summary>16 hexadecimal digits.</summary>
+    /// <summary>The key's public identifier, as 16 hexadecimal digits.</summary>
     internal string Id { get; }
 
     internal KeyStream StreamOf(ReadOnlySpan<byte> salt)

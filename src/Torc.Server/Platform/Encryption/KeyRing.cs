@@ -5,8 +5,9 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// The keys that a node was given: the one that it writes with, and previous ones that it only reads with. As text they are one a line, the current one first, each
-/// 32 bytes in hexadecimal digits or in Base64. A first line <c>none</c> means to write in clear. Empty lines and those that begin with # say nothing.
+/// A node's encryption keys: the current key, which encrypts new files, and previous keys, which are used only for
+/// reading. The text format has one 32-byte key per line, in hexadecimal or Base64, with the current key first. If the
+/// first line is <c>none</c>, new files are not encrypted. Empty lines and lines that begin with # are ignored.
 /// </summary>
 internal sealed class KeyRing
 {
@@ -19,19 +20,22 @@ internal sealed class KeyRing
 
     private KeyRing(EncryptionKey? current, List<EncryptionKey> keys, string source) => (Current, _keys, _source) = (current, keys, source);
 
-    /// <summary>Of a node that was given none.</summary>
+    /// <summary>The key ring of a node with no configured keys.</summary>
     internal static KeyRing Empty { get; } = new(null, [], "");
 
-    /// <summary>Null: new files are written in clear.</summary>
+    /// <summary>The key for new files, or null if they are not encrypted.</summary>
     internal EncryptionKey? Current { get; }
 
     internal bool IsEmpty => _keys.Count == 0;
 
     internal IEnumerable<string> Ids => _keys.Select(static key => key.Id);
 
-    /// <summary>Throws <see cref="SettingException"/>, which never has any of the text.</summary>
-    /// <param name="text">What the file holds, or the command printed.</param>
-    /// <param name="source">That file or command in words, for messages.</param>
+    /// <summary>
+    /// Parses a list of keys. Throws <see cref="SettingException"/> on invalid input, with a message that never quotes
+    /// the input.
+    /// </summary>
+    /// <param name="text">The contents of the key file, or the output of the key command.</param>
+    /// <param name="source">A description of that file or command, for error messages.</param>
     internal static KeyRing Parse(string text, string source)
     {
         var keys = new List<EncryptionKey>();
@@ -57,7 +61,9 @@ internal sealed class KeyRing
 
     internal EncryptionKey? Find(string id) => _keys.Find(key => key.Id == id);
 
-    /// <summary>The end of a sentence about a key that is not among these, and what to do.</summary>
+    /// <summary>
+    /// Returns the end of an error message about a missing key, which lists the available keys and gives advice.
+    /// </summary>
     internal string WhyMissing() => _source.Length == 0
         ? $"but no key is configured. Nothing was changed. Set {EncryptionSettings.KeyFile.Option} or "
             + $"{EncryptionSettings.KeyCommand.Option}."
@@ -67,7 +73,8 @@ internal sealed class KeyRing
     private static byte[]? Decode(string line)
     {
         byte[] secret = new byte[EncryptionKey.Bytes];
-        bool isRead = Convert.FromHexString(line, secret, out _, out int length) == OperationStatus.Done || Convert.TryFromBase64String(line, secret, out length);
+        bool isRead = Convert.FromHexString(line, secret, out _, out int length) == OperationStatus.Done
+            || Convert.TryFromBase64String(line, secret, out length);
         return isRead && length == secret.Length ? secret : null;
     }
 }

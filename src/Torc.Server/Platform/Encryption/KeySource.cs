@@ -5,7 +5,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Encryption;
 
-/// <summary>Gets the keys from the file or the command that the settings name. No message has the command, what it printed as keys, or anything that looks like a key.</summary>
+/// <summary>
+/// Reads the encryption keys from the configured file or command. Error messages never include the command, its
+/// standard output, or any text that looks like a key.
+/// </summary>
 internal static partial class KeySource
 {
     private const int TextLengthMax = 64 << 10;
@@ -16,7 +19,7 @@ internal static partial class KeySource
 
     private static readonly TimeSpan CommandPatience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Throws <see cref="SettingException"/>.</summary>
+    /// <summary>Reads the configured keys. Throws <see cref="SettingException"/> on failure.</summary>
     internal static KeyRing Read(SettingValues settings)
     {
         string file = settings.Get(EncryptionSettings.KeyFile), command = settings.Get(EncryptionSettings.KeyCommand);
@@ -56,8 +59,10 @@ internal static partial class KeySource
     {
         using Process process = Start(command, setting);
         process.StandardInput.Close();
-        Task<string> output = Task.Factory.StartNew(() => ReadBounded(process.StandardOutput), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        Task<string> complaint = Task.Factory.StartNew(() => LastLine(process.StandardError), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task<string> output = Task.Factory.StartNew(() => ReadBounded(process.StandardOutput),
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task<string> complaint = Task.Factory.StartNew(() => LastLine(process.StandardError),
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         bool isRead = output.Wait(patience);
         if (!isRead || output.Result.Length > TextLengthMax || !process.WaitForExit(patience))
         {
@@ -85,7 +90,12 @@ internal static partial class KeySource
     {
         try
         {
-            return Process.Start(new ProcessStartInfo("/bin/sh", ["-c", command]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
+            return Process.Start(new ProcessStartInfo("/bin/sh", ["-c", command])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true
+            })!;
         }
         catch (Win32Exception error)
         {
@@ -100,7 +110,7 @@ internal static partial class KeySource
         : throw new SettingException(
             $"{source} has more than {TextLengthMax} characters. It must contain only keys, one per line.");
 
-    /// <summary>One character more than is allowed tells that there are too many.</summary>
+    /// <summary>Reads up to one character more than the limit, so that the caller can detect oversized input.</summary>
     private static string ReadBounded(TextReader from)
     {
         char[] text = new char[TextLengthMax + 1];

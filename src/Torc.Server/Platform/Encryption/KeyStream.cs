@@ -5,14 +5,15 @@ using System.Security.Cryptography;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// AES-256 in counter mode (NIST SP 800-38A) for one file: the counter of a byte is its offset divided by 16, as a big-endian number of 128 bits.
-/// So any range can be read alone, and an append changes no byte before it. .NET has no counter mode; its AES encrypts the counters. Thread-safe.
+/// AES-256 in counter mode (NIST SP 800-38A) for one file. A byte's counter is its offset divided by 16, as a 128-bit
+/// big-endian number, so any range can be decrypted independently, and an append changes no earlier byte. .NET has no
+/// counter mode, so this class encrypts the counter blocks in ECB mode. Thread-safe.
 /// </summary>
 internal sealed class KeyStream : IDisposable
 {
     private const int BlockBytes = 16;
 
-    /// <summary>Made at a time: little enough to stay in the processor's first cache.</summary>
+    /// <summary>How much key stream is generated at a time. It is small enough to stay in the L1 cache.</summary>
     private const int PieceBytes = 8 << 10;
 
     private static readonly ThreadLocal<byte[]> Piece = new(static () => new byte[PieceBytes]);
@@ -29,7 +30,7 @@ internal sealed class KeyStream : IDisposable
         _aes.Padding = PaddingMode.None;
     }
 
-    /// <summary>Encrypts, or decrypts, the bytes that lie at an offset of the file. The two spans may be the same.</summary>
+    /// <summary>Encrypts or decrypts the bytes at a file offset. The two spans may be the same.</summary>
     internal void Apply(long offset, ReadOnlySpan<byte> from, Span<byte> to)
     {
         ICryptoTransform cipher = Interlocked.Exchange(ref _idle, null) ?? NewCipher();

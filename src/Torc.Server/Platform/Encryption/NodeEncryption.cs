@@ -5,7 +5,10 @@ using Torc.Storage.Disk;
 
 namespace Torc.Server.Platform.Encryption;
 
-/// <summary>The encryption of one node's logs: which disks its shards get, and what the operator is told. Without keys the shards get the real disks.</summary>
+/// <summary>
+/// Manages encryption at rest for one node: wraps the shards' disks, and reports the progress of key rotation. A file
+/// is <i>outdated</i> until it has been rewritten with the current key. Without keys, the disks are not wrapped.
+/// </summary>
 internal sealed class NodeEncryption(KeyRing keys)
 {
     private volatile EncryptedDisk[] _disks = [];
@@ -13,10 +16,10 @@ internal sealed class NodeEncryption(KeyRing keys)
 
     internal KeyRing Keys => keys;
 
-    /// <summary>There are encrypted files, or there will be.</summary>
+    /// <summary>Whether encrypted files exist or will be created.</summary>
     internal bool IsInUse { get; private set; } = keys.Current is not null;
 
-    /// <summary>Lines of INFO; none without keys.</summary>
+    /// <summary>The encryption fields of INFO. Empty if no keys are configured.</summary>
     internal IReadOnlyList<KeyValuePair<string, string>> Lines
     {
         get
@@ -30,14 +33,18 @@ internal sealed class NodeEncryption(KeyRing keys)
                 new("torc_encryption_outdated_files", $"{outdated.Count}"),
                 new("torc_encryption_clear_bytes", $"{BytesOf(outdated, isClear: true)}"),
                 new("torc_encryption_previous_key_bytes", $"{BytesOf(outdated, isClear: false)}"),
-                new("torc_encryption_previous_keys", string.Join(',', outdated.Select(static file => file.KeyId).Where(static id => id.Length > 0).Distinct().Order(StringComparer.Ordinal))),
+                new("torc_encryption_previous_keys", string.Join(',', outdated.Select(static file => file.KeyId)
+                    .Where(static id => id.Length > 0).Distinct().Order(StringComparer.Ordinal))),
             ];
         }
     }
 
     private string CurrentId => keys.Current?.Id ?? KeyRing.NoKey;
 
-    /// <summary>Makes sure that every file of a shard can be read, and changes nothing. Throws <see cref="DataDirectoryException"/>.</summary>
+    /// <summary>
+    /// Throws <see cref="DataDirectoryException"/> unless the keys for all of a shard's files are available. Changes no
+    /// file.
+    /// </summary>
     internal void Check(IDisk shard, string path)
     {
         var disk = new EncryptedDisk(shard, keys, path);
@@ -45,7 +52,7 @@ internal sealed class NodeEncryption(KeyRing keys)
         IsInUse |= disk.HasEncryptedFile;
     }
 
-    /// <summary>The disk that a shard's store is to use. One thread at a time.</summary>
+    /// <summary>Wraps a shard's disk if encryption is in use. Only one thread may call this at a time.</summary>
     internal IDisk Around(IDisk shard, string path)
     {
         if (!IsInUse)
@@ -55,10 +62,16 @@ internal sealed class NodeEncryption(KeyRing keys)
         return disk;
     }
 
-    /// <summary>For when the stores have opened, and before their maintenance runs.</summary>
+    /// <summary>
+    /// Erases the outdated segment files that are kept for reuse. Call it after the stores have opened, and before
+    /// their maintenance starts.
+    /// </summary>
     internal void RenewSpares() => Parallel.ForEach(_disks, static disk => disk.RenewSpares());
 
-    /// <summary>To be called now and then, from one thread: says how things stand at first, and when the last outdated file has gone.</summary>
+    /// <summary>
+    /// Logs the encryption status on the first call, and again when no outdated files remain. Call it periodically,
+    /// from one thread.
+    /// </summary>
     internal void Tell(ILogger log)
     {
         if (!IsInUse || _wasFinished == true)
@@ -88,5 +101,6 @@ internal sealed class NodeEncryption(KeyRing keys)
 
     private List<(string KeyId, long Bytes)> Outdated() => [.. _disks.SelectMany(static disk => disk.Outdated)];
 
-    private static long BytesOf(List<(string KeyId, long Bytes)> files, bool isClear) => files.Where(file => file.KeyId.Length == 0 == isClear).Sum(static file => file.Bytes);
+    private static long BytesOf(List<(string KeyId, long Bytes)> files, bool isClear) =>
+        files.Where(file => file.KeyId.Length == 0 == isClear).Sum(static file => file.Bytes);
 }

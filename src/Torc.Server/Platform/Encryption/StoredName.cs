@@ -5,18 +5,19 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Platform.Encryption;
 
 /// <summary>
-/// The name under which a file of a log lies on the disk. That of an encrypted one says what it is encrypted with:
+/// The name of a log file on disk. An encrypted file's name includes its key ID and salt:
 /// <code>
-///   segment-0000000000000007.torc                                                      in clear
+///   segment-0000000000000007.torc                                                      unencrypted
 ///   segment-0000000000000007.1f0c9a6be2d47a55.8c2e0d41b7a9f3665d10c4e87b92aa03.torc    encrypted
 ///                            key id, 8 bytes  salt, 16 random bytes
 /// </code>
-/// Why not a header in the file: a rename gives a recycled file its new salt in one step that no crash tears, one bad sector does not take a whole
-/// segment along, offsets and lengths stay what they are, and a missing key is never taken for damage.
+/// These are in the name instead of a file header for four reasons: a rename gives a recycled file its new salt
+/// atomically, one bad sector cannot make a whole segment unreadable, offsets and lengths are unchanged, and a missing
+/// key is never mistaken for corruption.
 /// </summary>
-/// <param name="Name">As the store knows the file.</param>
-/// <param name="KeyId">Empty for a file in clear.</param>
-/// <param name="Salt">Hexadecimal; empty for a file in clear.</param>
+/// <param name="Name">The logical name that the store uses.</param>
+/// <param name="KeyId">The ID of the encryption key, or empty for an unencrypted file.</param>
+/// <param name="Salt">The salt in hexadecimal, or empty for an unencrypted file.</param>
 internal readonly record struct StoredName(string Name, string KeyId, string Salt)
 {
     private const int SaltBytes = 16;
@@ -26,7 +27,7 @@ internal readonly record struct StoredName(string Name, string KeyId, string Sal
 
     internal string OnDisk => IsEncrypted ? $"{Path.GetFileNameWithoutExtension(Name)}.{KeyId}.{Salt}{Path.GetExtension(Name)}" : Name;
 
-    /// <summary>With a salt that no file ever had; in clear without a key.</summary>
+    /// <summary>Creates a name with a new random salt, or an unencrypted name if the key is null.</summary>
     internal static StoredName Draw(string name, EncryptionKey? key) =>
         key is null ? new StoredName(name, "", "") : new StoredName(name, key.Id, RandomNumberGenerator.GetHexString(2 * SaltBytes, lowercase: true));
 

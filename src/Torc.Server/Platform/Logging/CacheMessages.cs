@@ -1,6 +1,6 @@
 namespace Torc.Server.Platform.Logging;
 
-/// <summary>What a node's log says of <c>maxmemory</c>; the numbers are stable.</summary>
+/// <summary>Log messages about memory limits. Their event IDs must not change.</summary>
 internal static partial class CacheMessages
 {
     [LoggerMessage(312, LogLevel.Warning,

@@ -1,6 +1,6 @@
 namespace Torc.Server.Platform.Logging;
 
-/// <summary>What a node's log says of encryption at rest; the numbers are stable.</summary>
+/// <summary>Log messages about encryption at rest. Their event IDs must not change.</summary>
 internal static partial class EncryptionMessages
 {
     [LoggerMessage(300, LogLevel.Information,

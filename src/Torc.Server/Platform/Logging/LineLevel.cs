@@ -1,4 +1,4 @@
 namespace Torc.Server.Platform.Logging;
 
-/// <summary>How much a log line matters.</summary>
+/// <summary>The severity of a log line.</summary>
 public enum LineLevel { Debug, Info, Warning, Error }

@@ -4,14 +4,14 @@ using System.Text;
 namespace Torc.Server.Platform.Logging;
 
 /// <summary>
-/// Writes each log message as one line to standard error: time (UTC), level, category, text. A person reads it as it
-/// is; a collector splits it at spaces. Line breaks inside a message become spaces, so one message is always one line.
+/// Writes each log message as one line to standard error: time (UTC), level, category and text. The format is
+/// human-readable, and a log collector can split it at spaces. Line breaks inside a message become spaces.
 /// </summary>
 public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<DateTime> utcNow) : ILoggerProvider
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Least important messages that are written; it may change at any time.</summary>
+    /// <summary>The minimum severity that is written. It may change at any time.</summary>
     public LineLevel Least { get; set; } = least;
 
     public ILogger CreateLogger(string categoryName) => new LineLogger(this, ShortName(categoryName));
@@ -38,7 +38,7 @@ public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<Date
             }
             catch (IOException)
             {
-                // Nobody reads standard error any more (the terminal is gone): the node goes on without a log.
+                // Standard error is closed, for example because the terminal is gone. Keep running without a log.
             }
         }
     }

@@ -1,6 +1,6 @@
 namespace Torc.Server.Platform.Logging;
 
-/// <summary>Every message of a node's log, in one place; the numbers are stable.</summary>
+/// <summary>The general log messages of a node. Their event IDs must not change.</summary>
 internal static partial class LogMessages
 {
     [LoggerMessage(1, LogLevel.Information, "torc {Version} is starting: {Node}, process {ProcessId}, data in {Data}")]
@@ -47,6 +47,7 @@ internal static partial class LogMessages
         "the disk failed, so the node is exiting because it cannot know what was written: {What}")]
     internal static partial void DiskFailed(this ILogger log, string what);
 
+    /// <summary>Logs a violated invariant or another unexpected exception.</summary>
     [LoggerMessage(9, LogLevel.Critical, "the node is exiting because of a bug in Torc")]
     internal static partial void Broken(this ILogger log, Exception error);
 
@@ -189,6 +190,8 @@ internal static partial class LogMessages
         "this node's address changed from {Before} to {After}; notifying the cluster")]
     internal static partial void Moved(this ILogger log, string before, string after);
 
+    /// <param name="log">The logger.</param>
+    /// <param name="told">The peer addresses from the node's settings.</param>
     [LoggerMessage(76, LogLevel.Warning,
         "none of the configured peer addresses ({Told}) is in the cluster map, so this node assumes that the whole "
         + "cluster has moved and does not try the old addresses. If only this node has moved, start it without "
@@ -201,6 +204,7 @@ internal static partial class LogMessages
     [LoggerMessage(850, LogLevel.Warning, "{What}")]
     internal static partial void FeedDelayed(this ILogger log, string what);
 
+    /// <summary>Logs that draining the forwarded commands timed out during shutdown.</summary>
     [LoggerMessage(48, LogLevel.Warning,
         "other nodes are still waiting for commands that they forwarded to this node; any that remain unanswered will "
         + "fail with TIMEOUT")]

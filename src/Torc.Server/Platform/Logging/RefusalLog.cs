@@ -3,19 +3,21 @@ using Torc.Base;
 namespace Torc.Server.Platform.Logging;
 
 /// <summary>
-/// Which refusals the log was told of. The same reason is told at most once a minute: a refused peer tries again every second, for ever, and a
-/// stranger as often as it likes. Any thread.
+/// Rate-limits log messages about refused connections to one per reason per minute, because a refused peer retries
+/// every second, and an unknown host may connect at any rate. Thread-safe.
 /// </summary>
 internal sealed class RefusalLog
 {
-    /// <summary>Reasons remembered; when there are more, all are told again.</summary>
+    /// <summary>
+    /// The maximum number of remembered reasons. At the limit the table is cleared, so all reasons may be logged again.
+    /// </summary>
     private const int ReasonsMax = 64;
 
     private const long QuietMicros = 60_000 * Instant.MicrosPerMs;
     private readonly Dictionary<string, long> _told = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
 
-    /// <summary>Whether it is to be told now.</summary>
+    /// <summary>Returns whether a refusal should be logged now and, if so, records the time.</summary>
     internal bool IsNews(string reason, long nowMicros)
     {
         lock (_gate)

@@ -1,8 +1,8 @@
 namespace Torc.Server.Platform.Metrics;
 
 /// <summary>
-/// Counts of durations in fixed buckets. Any thread may add; a reader sees each count whole, though not all of one
-/// instant, which is what a scrape needs. No allocation and no lock on the way in.
+/// A histogram of durations with fixed buckets. Any thread may add to it, without locking or allocating. Each count is
+/// read atomically, but the counts are not a consistent snapshot, which is sufficient for a metrics scrape.
 /// </summary>
 public sealed class LatencyHistogram
 {
@@ -11,7 +11,9 @@ public sealed class LatencyHistogram
     private readonly long[] _counts = new long[Bounds.Length + 1];
     private long _sumMicros;
 
-    /// <summary>The greatest duration of each bucket, in microseconds; one more bucket holds what is longer.</summary>
+    /// <summary>
+    /// The inclusive upper bound of each bucket, in microseconds. An extra bucket counts longer durations.
+    /// </summary>
     public static ReadOnlySpan<long> BoundsMicros => Bounds;
 
     public long SumMicros => Interlocked.Read(ref _sumMicros);

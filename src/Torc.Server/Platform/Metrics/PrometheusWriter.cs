@@ -6,7 +6,7 @@ namespace Torc.Server.Platform.Metrics;
 /// <summary>The type of a metric family, as Prometheus names it.</summary>
 public enum MetricType { Counter, Gauge, Histogram }
 
-/// <summary>One line of the page, with what its family says.</summary>
+/// <summary>One sample, together with the type and help text of its metric family.</summary>
 internal sealed record MetricSample(string Name, MetricType Type, string Help, double Value, (string Label, string Value)[] Labels);
 
 /// <summary>
@@ -20,7 +20,7 @@ public sealed class PrometheusWriter
     private readonly HashSet<string> _families = new(StringComparer.Ordinal);
     private (string Name, MetricType Type, string Help) _family = ("", default, "");
 
-    /// <summary>Gets the samples, which are then not written.</summary>
+    /// <summary>If set, samples are passed to this callback instead of being written as text.</summary>
     internal Action<MetricSample>? Taker { get; init; }
 
     public override string ToString() => _text.ToString();
@@ -61,7 +61,10 @@ public sealed class PrometheusWriter
         return Line("_count", cumulative, labels, null);
     }
 
-    /// <summary>A histogram whose bucket i counts durations below 2^i microseconds; every second bucket is written, which is enough to see.</summary>
+    /// <summary>
+    /// Writes a histogram whose bucket i counts durations below 2^i microseconds. Only every second bucket boundary is
+    /// written, which gives enough resolution.
+    /// </summary>
     internal PrometheusWriter Powers(int buckets, Func<int, long> countOf, long sumMicros, params ReadOnlySpan<(string Label, string Value)> labels)
     {
         const int firstShown = 5;
@@ -96,7 +99,8 @@ public sealed class PrometheusWriter
     {
         if (Taker is not null)
         {
-            Taker(new MetricSample(_family.Name + suffix, _family.Type, _family.Help, value, upperBound is null ? [.. labels] : [.. labels, ("le", upperBound)]));
+            Taker(new MetricSample(_family.Name + suffix, _family.Type, _family.Help, value,
+                upperBound is null ? [.. labels] : [.. labels, ("le", upperBound)]));
             return this;
         }
         _text.Append(_family.Name).Append(suffix);

@@ -1,6 +1,9 @@
 namespace Torc.Server.Platform.Metrics;
 
-/// <summary>How fast some counters rise: between the last two looks at them, which are to come regularly and from one thread. Any thread may ask.</summary>
+/// <summary>
+/// Computes the rates of several counters from their last two samples. One thread must take the samples at regular
+/// intervals, and any thread may read the rates.
+/// </summary>
 internal sealed class RateMeter(int counters)
 {
     private const double MicrosPerSecond = 1_000_000;
@@ -8,7 +11,7 @@ internal sealed class RateMeter(int counters)
     private double[] _rates = new double[counters];
     private long _lastMicros;
 
-    /// <summary>Per second.</summary>
+    /// <summary>A counter's increase per second.</summary>
     internal double this[int counter] => Volatile.Read(ref _rates)[counter];
 
     internal void Look(long nowMicros, params ReadOnlySpan<long> values)

@@ -3,9 +3,10 @@ using System.Runtime.InteropServices;
 namespace Torc.Server.Platform.Runtime;
 
 /// <summary>
-/// How the system shares its processors between this process and others. A thread under Linux's SCHED_BATCH gets as much of them as any other, but does not interrupt
-/// the thread that runs when work comes. Linux wakes a loop on the processor of the client that sent to it. Without interrupting the client, the loop finds all that
-/// was sent until the client sleeps, not the first request alone.
+/// Selects Linux's SCHED_BATCH policy, under which a thread gets its normal share of CPU time but does not preempt the
+/// running thread when it wakes. Linux wakes an event loop on the CPU of the local client that sent to it. Without
+/// preemption, the client keeps sending until it sleeps, and the loop then handles all those requests together instead
+/// of only the first.
 /// </summary>
 internal static partial class CpuScheduling
 {
@@ -13,14 +14,15 @@ internal static partial class CpuScheduling
     private const int Batch = 3;
     private const int ResetOnFork = 0x4000_0000;
 
-    // The system is called by number, because musl has no more than the names of the two functions.
+    // Use raw system call numbers, because musl's sched_getscheduler and sched_setscheduler are only stubs.
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
     private static readonly long GetScheduler = IsArm ? 120 : 145;
     private static readonly long SetScheduler = IsArm ? 119 : 144;
 
     /// <summary>
-    /// For the calling thread and all that it starts from now on. A policy other than SCHED_OTHER that was given to the process
-    /// (<c>chrt</c>, a unit's <c>CPUSchedulingPolicy</c>) stays. False: the system does not allow it, and nothing has changed.
+    /// Applies SCHED_BATCH to the calling thread and the threads that it starts later. A policy other than SCHED_OTHER,
+    /// as set by <c>chrt</c> or systemd's <c>CPUSchedulingPolicy</c>, is left in place. Returns false if the system
+    /// refuses the change.
     /// </summary>
     internal static bool TryWaitForTurns()
     {

@@ -4,31 +4,40 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Runtime;
 
 /// <summary>
-/// How the file descriptors that the process may have are shared, so that no kind of use takes those of another. Files of the runtime come first, then those of
-/// the log, peers and HTTP; clients may have the rest.
+/// Divides the process's file descriptors among their uses, so that no use can starve another. The runtime's files come
+/// first, then the storage log, peers and HTTP. Clients get the rest.
 /// </summary>
-/// <param name="Limit">Of the process: the hard limit, to which .NET raises the soft one when it starts.</param>
-/// <param name="Files">Of the log, at first; when it has more, fewer clients are taken.</param>
-/// <param name="Peers">Links that peers open, strangers included; as many are kept for those that this node opens.</param>
+/// <param name="Limit">The process's hard limit on open files, to which .NET raises the soft limit at startup.</param>
+/// <param name="Files">The initial share for log files. If the log needs more, fewer clients are accepted.</param>
+/// <param name="Peers">
+/// The share for incoming peer connections, including unauthenticated ones. The same number is reserved for outgoing
+/// ones.
+/// </param>
 /// <param name="Http">Connections to the HTTP port.</param>
 /// <param name="Clients">Client connections.</param>
 internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Http, int Clients)
 {
-    /// <summary>Below this a node does not start.</summary>
+    /// <summary>The lowest open file limit with which a node starts.</summary>
     internal const int LimitMin = 384;
 
-    /// <summary>Clients over their number that are told so at leisure; others are told and closed at once.</summary>
+    /// <summary>
+    /// Descriptors for clients over the connection limit, which get an error and a graceful close. Any further clients
+    /// get the error and are closed immediately.
+    /// </summary>
     internal const int Farewells = 16;
 
-    /// <summary>Two for each assembly that is loaded, before clients come or in the middle of something; event loops, ports, the log of messages.</summary>
+    /// <summary>
+    /// Descriptors for the process itself: two for each assembly, including those loaded lazily, plus the event loops,
+    /// listening sockets and log output.
+    /// </summary>
     private const int OwnMax = 240;
 
     private const int PeersMax = 2_048;
     private const int HttpMax = 256;
     private const int FilesMax = 65_536;
 
-    /// <summary>What this process may have, shared.</summary>
-    /// <exception cref="SettingException">Too few for a node.</exception>
+    /// <summary>Returns the budget for this process's open file limit.</summary>
+    /// <exception cref="SettingException">The limit is too low for a node.</exception>
     internal static DescriptorBudget OfProcess() => Share(Libc.OpenFilesMax());
 
     internal static DescriptorBudget Share(long limit)
@@ -45,7 +54,10 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
         return new DescriptorBudget(limit, files, peers, http, (int)Math.Min(clients, int.MaxValue / 2));
     }
 
-    /// <summary>Clients that may be connected while the log has so many files open: half of their share is always kept for those that it will open.</summary>
+    /// <summary>
+    /// Returns the client limit, given the number of open log files. Half of the log's share is always kept free for
+    /// files that it opens later.
+    /// </summary>
     internal int ClientsBeside(int openFiles)
     {
         long others = OwnMax + Farewells + 2 * Peers + 2 * Http;

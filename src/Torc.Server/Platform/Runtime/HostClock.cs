@@ -4,8 +4,9 @@ using Torc.Base;
 namespace Torc.Server.Platform.Runtime;
 
 /// <summary>
-/// The one place where a node reads the machine's clocks. Read once per turn and passed on. Monotonic time includes the
-/// time for which the machine was suspended, which <c>Stopwatch</c> leaves out, because the other nodes keep running.
+/// The only place where a node reads the machine's clocks. The time is read once per batch of inputs and passed down.
+/// Unlike <c>Stopwatch</c>, the monotonic time includes periods in which the machine was suspended, because the other
+/// nodes keep running.
 /// </summary>
 internal static partial class HostClock
 {
@@ -16,7 +17,9 @@ internal static partial class HostClock
 
     internal static Instant Now => new(MonotonicMicros, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    /// <summary>The start is read first, because reading it may initialize it.</summary>
+    /// <summary>
+    /// Nanoseconds since startup. The start time is evaluated first, because accessing it may run its lazy initializer.
+    /// </summary>
     internal static long MonotonicNanos => -StartNanos + NanosOf(BootClock);
 
     internal static long MonotonicMicros => MonotonicNanos / 1_000;

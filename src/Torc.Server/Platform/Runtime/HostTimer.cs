@@ -6,7 +6,8 @@ namespace Torc.Server.Platform.Runtime;
 internal sealed class HostTimer : IDisposable
 {
     private const long SlowIntervalMs = 1_000;
-    private readonly ManualResetEventSlim _stop = new(false, spinCount: 0); // it is waited for with nothing to come soon
+    // Spinning is useless, as it is set only once.
+    private readonly ManualResetEventSlim _stop = new(false, spinCount: 0);
     private readonly Thread _thread;
 
     internal HostTimer(string name, int intervalMs, Action fast, Action? slow, IFatalErrorHandler fate)

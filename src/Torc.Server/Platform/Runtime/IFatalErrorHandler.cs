@@ -1,8 +1,10 @@
 namespace Torc.Server.Platform.Runtime;
 
-/// <summary>Where faults go that end the node: a failed disk, a broken invariant.</summary>
+/// <summary>Handles errors that must terminate the node, such as a disk failure or a violated invariant.</summary>
 internal interface IFatalErrorHandler
 {
-    /// <summary>Says what happened in one line and ends the process at once: nothing may be acknowledged any more.</summary>
+    /// <summary>
+    /// Logs the error and terminates the process immediately, so that no further write is acknowledged.
+    /// </summary>
     void Fail(Exception error);
 }

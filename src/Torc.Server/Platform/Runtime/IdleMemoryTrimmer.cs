@@ -1,24 +1,34 @@
 namespace Torc.Server.Platform.Runtime;
 
 /// <summary>
-/// Gives memory back to the system after a burst. The runtime's collector runs when something is allocated, and its pools give up what they keep when it runs: a
-/// node that goes on without allocating, as one does that serves small commands or none, would keep all of it for ever.
+/// Returns memory to the operating system after a burst of allocation. The garbage collector runs only in response to
+/// allocations, and the runtime's pools are trimmed only when it runs. A node that is idle or serves only small
+/// commands allocates nothing, so it would otherwise keep that memory indefinitely.
 /// </summary>
-/// <remarks>Records are not in the collected heap, so that a collection takes some milliseconds. Pages of large rows are, and to move many of those would stop the node for seconds.</remarks>
+/// <remarks>
+/// Records are outside the managed heap, so a collection normally takes a few milliseconds. The pages of large rows are
+/// on the heap, and compacting many of them would pause the node for seconds.
+/// </remarks>
 internal sealed class IdleMemoryTrimmer
 {
-    /// <summary>After less than this there is nothing worth collecting.</summary>
+    /// <summary>The amount of allocation that counts as a burst. Less is not worth a collection.</summary>
     private const long BurstBytes = 32L << 20;
 
-    /// <summary>What a node without a burst allocates in a second at most.</summary>
+    /// <summary>The most that a node may allocate in one second and still count as quiet.</summary>
     private const long QuietBytes = 4L << 20;
 
-    /// <summary>A larger heap is collected in the background, and compacted only when so little is left of it.</summary>
+    /// <summary>
+    /// The largest heap that is compacted. A larger heap is collected in the background, and compacted only if it
+    /// shrinks to this size.
+    /// </summary>
     private const long CompactedBytesMax = 96L << 20;
 
     private const int BackgroundMs = 1_000;
 
-    /// <summary>When, after a burst. The pools keep an array until it was not used for half a minute or a minute.</summary>
+    /// <summary>
+    /// The seconds of quiet after a burst at which collections run. Several are needed, because the pools keep an array
+    /// until it has been unused for 30 to 60 seconds.
+    /// </summary>
     private static readonly int[] QuietSeconds = [5, 40, 75];
 
     private readonly Action _collect;
@@ -30,9 +40,12 @@ internal sealed class IdleMemoryTrimmer
 
     internal IdleMemoryTrimmer(Action? collect = null) => _collect = collect ?? CollectSoon;
 
-    /// <summary>Once a second.</summary>
-    /// <param name="allocatedBytes">By the process, in all.</param>
-    /// <param name="pipelineWaits">Rises under overload, when a node allocates little but needs its pools.</param>
+    /// <summary>Starts a collection if one is due. Call it once a second.</summary>
+    /// <param name="allocatedBytes">The total bytes that the process has allocated.</param>
+    /// <param name="pipelineWaits">
+    /// A counter of waits for pipeline capacity. It rises under overload, when a node allocates little but still needs
+    /// its pools.
+    /// </param>
     internal void Look(long allocatedBytes, long pipelineWaits)
     {
         bool isOverloaded = pipelineWaits != _pipelineWaits;
@@ -53,7 +66,7 @@ internal sealed class IdleMemoryTrimmer
         _collect();
     }
 
-    /// <summary>Not on the caller's thread, which has ticks to give.</summary>
+    /// <summary>Runs a collection on the thread pool, so that the calling timer thread is not delayed.</summary>
     internal static void CollectSoon() => _ = Task.Run(static async () =>
     {
         if (GC.GetTotalMemory(forceFullCollection: false) > CompactedBytesMax)

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Torc.Server.Platform.Runtime;
 
-/// <summary>Keeps a bounded number of objects for reuse; any thread.</summary>
+/// <summary>A thread-safe pool that keeps a bounded number of objects for reuse.</summary>
 internal sealed class ObjectPool<T>(int keptMax)
     where T : class, new()
 {
@@ -17,7 +17,9 @@ internal sealed class ObjectPool<T>(int keptMax)
         return kept;
     }
 
-    /// <summary>Takes back an object that holds nothing of its last use; drops it when enough are kept.</summary>
+    /// <summary>
+    /// Returns an object to the pool, or drops it if the pool is full. The caller must have reset the object.
+    /// </summary>
     internal void Return(T item)
     {
         if (Interlocked.Increment(ref _count) <= keptMax)

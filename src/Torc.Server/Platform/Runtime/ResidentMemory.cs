@@ -9,7 +9,7 @@ internal static class ResidentMemory
     private const string PagesFile = "/proc/self/statm";
     private const int PagesFileBytesMax = 128;
 
-    /// <summary>It stays open, because the process may run out of descriptors later.</summary>
+    /// <summary>The file is kept open, because the process may run out of descriptors later.</summary>
     private static readonly SafeFileHandle? Pages = File.Exists(PagesFile) ? File.OpenHandle(PagesFile) : null;
 
     internal static long ReadBytes()

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>A host and a port; the host is a name or an address (an IPv6 one is written in brackets).</summary>
+/// <summary>A host name or IP address, and a port. In text form, an IPv6 address is enclosed in brackets.</summary>
 public readonly record struct HostAndPort(string Host, int Port)
 {
     public override string ToString() =>
@@ -31,8 +31,8 @@ public readonly record struct HostAndPort(string Host, int Port)
 }
 
 /// <summary>
-/// Addresses, sorted by host and then port and each one once, so that the same set written in any order is the same list:
-/// a node's id is its address's place in the list of first nodes.
+/// A list of distinct addresses, sorted by host and then port, so that the order in which they were written does not
+/// matter. This is necessary because a founding node's ID is the index of its address in <c>--first-nodes</c>.
 /// </summary>
 public sealed record AddressList(IReadOnlyList<HostAndPort> Addresses)
 {
@@ -43,7 +43,7 @@ public sealed record AddressList(IReadOnlyList<HostAndPort> Addresses)
 
     public override string ToString() => string.Join(',', Addresses);
 
-    /// <summary>False when an item is not host:port or stands there twice.</summary>
+    /// <summary>Parses a comma-separated list. Returns false if an item is not host:port or is a duplicate.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out AddressList? list)
     {
         list = null;
@@ -57,7 +57,7 @@ public sealed record AddressList(IReadOnlyList<HostAndPort> Addresses)
         return true;
     }
 
-    /// <summary>The place of an address in the list, or -1.</summary>
+    /// <summary>Returns the index of an address, or -1 if it is not in the list.</summary>
     public int IndexOf(HostAndPort address)
     {
         for (int index = 0; index < Addresses.Count; index++)

@@ -2,11 +2,14 @@ using Torc.Server.Platform.Disks;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>A file that people keep and that may hold secrets: it is replaced whole or not at all.</summary>
+/// <summary>Atomically replaces a user-maintained file that may contain secrets, such as the settings file.</summary>
 internal static class AtomicFile
 {
-    /// <summary>It keeps its rights; a new one is for its owner alone. A link stays one.</summary>
-    /// <exception cref="SettingException">It cannot be written.</exception>
+    /// <summary>
+    /// Replaces a file's contents. An existing file keeps its permissions, and a new file is accessible only to its
+    /// owner. For a symbolic link, the target is replaced.
+    /// </summary>
+    /// <exception cref="SettingException">The file cannot be written.</exception>
     internal static void Replace(string path, ReadOnlySpan<byte> bytes)
     {
         bool isThere = File.Exists(path);

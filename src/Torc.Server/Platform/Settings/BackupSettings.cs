@@ -6,7 +6,10 @@ public enum CredentialsChoice { Settings, Aws }
 
 public enum AddressingChoice { Auto, Path, VirtualHosted }
 
-/// <summary>Where backups go, and what they may cost. The place is not live: who may send CONFIG SET is not to choose where nodes write.</summary>
+/// <summary>
+/// The backup destination and the resource limits of backups. The destination cannot be changed at run time, because
+/// CONFIG SET must not control where nodes write.
+/// </summary>
 public static class BackupSettings
 {
     internal const string S3Scheme = "s3://";
@@ -67,17 +70,22 @@ public static class BackupSettings
         with
     { IsLive = true };
 
-    /// <summary>What a command needs to reach the place.</summary>
+    /// <summary>The settings that a command-line tool needs to access the backup destination.</summary>
     public static IReadOnlyList<Setting> OfDestination { get; } =
         [Destination, Endpoint, Region, Addressing, CaFile, Credentials, AccessKey, SecretKey];
 
     public static IReadOnlyList<Setting> All { get; } = [.. OfDestination, BytesPerSecondMax, ArchiveIntervalMs, HeldBytesMax];
 
     private static Setting<string> Secret(string name, string meaning) =>
-        Words(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with { IsSecret = true, Printer = static value => value.Length == 0 ? "" : "(set)" };
+        Words(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with
+        {
+            IsSecret = true,
+            Printer = static value => value.Length == 0 ? "" : "(set)"
+        };
 
     internal static bool IsDestination(string text) => !text.Any(char.IsControl) && (text.StartsWith(S3Scheme, StringComparison.Ordinal)
-        ? text[S3Scheme.Length..].Split('/')[0] is { Length: > 0 } bucket && bucket.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.' or '_')
+        ? text[S3Scheme.Length..].Split('/')[0] is { Length: > 0 } bucket
+            && bucket.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.' or '_')
         : !text.Contains("://", StringComparison.Ordinal));
 
     private static bool IsEndpoint(string text) =>

@@ -11,7 +11,7 @@ public enum MemoryScope
     Data,
 }
 
-/// <summary>The settings of a node as a cache.</summary>
+/// <summary>The memory limit and eviction settings, for using a node as a cache.</summary>
 public static class CacheSettings
 {
     private const string Group = "Cache";

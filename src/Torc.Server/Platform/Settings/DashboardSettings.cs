@@ -2,7 +2,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Whose commands are run over HTTP, beside those of visitors with a password or a certificate.</summary>
+/// <summary>
+/// Which HTTP clients may run commands without a password or certificate: only local clients, or any. <c>Off</c>
+/// disables the feature even for authenticated clients.
+/// </summary>
 public enum GuestChoice { Local, Any, Off }
 
 public static class DashboardSettings

@@ -2,7 +2,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Where the keys for encryption at rest come from. Neither is live: who may send CONFIG SET is not to run commands, nor to choose the key.</summary>
+/// <summary>
+/// The sources of the keys for encryption at rest. They cannot be changed at run time, because CONFIG SET must not be a
+/// way to run shell commands or to choose the key.
+/// </summary>
 public static class EncryptionSettings
 {
     private const string Group = "Storage";

@@ -3,8 +3,8 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// When a dead node is given up. The checks cannot be changed at run time, because CONFIG SET must not be a way to run
-/// commands.
+/// The settings for automatically replacing or removing a dead node. The checks that confirm the loss of its machine
+/// cannot be changed at run time, because CONFIG SET must not be a way to run shell commands.
 /// </summary>
 public static class HealingSettings
 {

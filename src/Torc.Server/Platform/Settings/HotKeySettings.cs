@@ -3,7 +3,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Hot keys need no setting. This one is for seeing what they gain.</summary>
+/// <summary>
+/// The switch for request coalescing on hot keys, which the setting's name calls "taming". Coalescing needs no tuning,
+/// so the switch exists only to measure its benefit.
+/// </summary>
 public static class HotKeySettings
 {
     public static readonly Setting<SwitchChoice> Taming = Choice(

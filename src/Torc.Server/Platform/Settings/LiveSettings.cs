@@ -1,11 +1,14 @@
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// The settings that count now: those of the start, and what was changed since. They are one immutable snapshot that is swapped, so that
-/// several change together; who needs a value that may change asks <see cref="Now"/> each time, or hears of <see cref="Changed"/>.
+/// The settings currently in effect: the startup values plus later changes. They form an immutable snapshot that is
+/// swapped, so several settings can change atomically. Code that uses a changeable setting must read <see cref="Now"/>
+/// each time, or subscribe to <see cref="Changed"/>.
 /// </summary>
-/// <param name="start">What the node starts with.</param>
-/// <param name="readAgain">Reads the same options and variables and the file as it is then.</param>
+/// <param name="start">The settings at startup.</param>
+/// <param name="readAgain">
+/// Reloads the settings from the original options and environment, and the current contents of the file.
+/// </param>
 internal sealed class LiveSettings(SettingValues start, Func<SettingValues> readAgain)
 {
     internal const string CommandPlace = "CONFIG SET";
@@ -15,13 +18,19 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
 
     internal SettingValues Now => _now;
 
-    /// <summary>Called before each change, one at a time, with the values now and next. A <see cref="SettingException"/> refuses it.</summary>
+    /// <summary>
+    /// Raised under the lock before each change, with the current and proposed values. A handler rejects the change by
+    /// throwing <see cref="SettingException"/>.
+    /// </summary>
     internal event Action<SettingValues, SettingValues>? Checking;
 
-    /// <summary>Called after each change, one at a time, with the values before and now.</summary>
+    /// <summary>Raised under the lock after each change, with the old and new values.</summary>
     internal event Action<SettingValues, SettingValues>? Changed;
 
-    /// <summary>CONFIG SET: changes all of these or none; why it cannot, in Redis's words where it has some, or null when it did.</summary>
+    /// <summary>
+    /// Implements CONFIG SET, applying all changes or none. Returns null on success, or an error message that follows
+    /// Redis's wording where possible.
+    /// </summary>
     internal string? Configure(IEnumerable<KeyValuePair<string, string>> wishes)
     {
         var changes = new Dictionary<string, WrittenValue>(StringComparer.Ordinal);
@@ -45,10 +54,13 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     }
 
     /// <summary>
-    /// Takes over what was written otherwise since it was read last, as far as it can change while the node runs. What CONFIG SET changed stays, unless its line
-    /// changed too. A mistake anywhere changes nothing, and neither does a file that was emptied, as by an editor on a full disk.
+    /// Reloads the settings, and applies those that have changed since the last load and can change at run time. A
+    /// value from CONFIG SET is kept unless its line in the file has also changed. Nothing is applied if any setting is
+    /// invalid, or if the file has become empty, as an editor can cause on a full disk.
     /// </summary>
-    /// <returns>What has to be told: of each setting that counts only after a restart, of one that cannot be.</returns>
+    /// <returns>
+    /// Warnings to log: the changes that cannot take effect at run time, or the reason why the reload failed.
+    /// </returns>
     internal IReadOnlyList<string> ReadAgain()
     {
         lock (_gate)
@@ -83,7 +95,10 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
         }
     }
 
-    /// <summary>CONFIG REWRITE: writes what CONFIG SET changed into the settings file; why it cannot, or null when it did.</summary>
+    /// <summary>
+    /// Implements CONFIG REWRITE, saving the changes from CONFIG SET to the settings file. Returns an error message, or
+    /// null on success.
+    /// </summary>
     internal string? Rewrite()
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>The door for memcached clients. All other settings of clients count there, too.</summary>
+/// <summary>The port for memcached clients. All other client settings also apply to it.</summary>
 public static class MemcachedSettings
 {
     public static readonly Setting<int> Port = Number("Network", "memcached-port", 0, 0, 65535, "; 0: off",

@@ -1,6 +1,9 @@
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Finds what a user probably meant: the known name with the least edits (Levenshtein), if few enough.</summary>
+/// <summary>
+/// Suggests a correction for a mistyped name: the known name with the smallest Levenshtein distance, if it is close
+/// enough.
+/// </summary>
 internal static class NearestName
 {
     internal static string? Of(string name, IEnumerable<string> known)

@@ -5,8 +5,11 @@ using Torc.Base;
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// What may wait for a client that does not read: one number for replies, or classes as in redis.conf: <c>normal 256mb 0 0 pubsub 32mb 8mb 60</c>. A class has a hard limit, and a soft
-/// one with the seconds for which it may be exceeded; 0: none. For replies only the hard limit counts, and there is always one. What is not named is as by default.
+/// The value of <c>client-output-buffer-limit</c>, which bounds the output that a client has not read. It is either a
+/// single size for replies, or a list of client classes as in redis.conf: <c>normal 256mb 0 0 pubsub 32mb 8mb 60</c>.
+/// Each class has a hard limit, a soft limit, and the seconds for which the soft limit may be exceeded, where a limit
+/// of 0 means none. Normal clients have only a hard limit, for which 0 selects the maximum. Omitted classes keep their
+/// defaults.
 /// </summary>
 public sealed record OutputLimits
 {
@@ -15,10 +18,10 @@ public sealed record OutputLimits
     private const long LeastReplyBytes = 1L << 20;
     private const long MostReplyBytes = 64L << 30;
 
-    /// <summary>Replies for one client.</summary>
+    /// <summary>The limit on pending replies for one normal client.</summary>
     public long ReplyBytes { get; internal init; } = 256L << 20;
 
-    /// <summary>Of a client that is subscribed to something, messages included.</summary>
+    /// <summary>The hard limit for one pub/sub subscriber, including both replies and messages.</summary>
     public long SubscriberBytes { get; internal init; } = 32L << 20;
 
     public long SubscriberSoftBytes { get; internal init; } = 8L << 20;
@@ -49,7 +52,7 @@ public sealed record OutputLimits
                     read = read with { SubscriberBytes = hard, SubscriberSoftBytes = soft, SubscriberSoftSeconds = seconds };
                     break;
                 case "slave" or "replica":
-                    break; // nodes are no clients of each other
+                    break; // Ignored, because nodes do not replicate over client connections.
                 default:
                     return false;
             }
@@ -58,7 +61,7 @@ public sealed record OutputLimits
         return true;
     }
 
-    /// <summary>As Redis shows it.</summary>
+    /// <summary>Formats the limits as Redis's CONFIG GET does.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"normal {ReplyBytes} 0 0 slave 0 0 0 pubsub {SubscriberBytes} {SubscriberSoftBytes} {SubscriberSoftSeconds}");
 }

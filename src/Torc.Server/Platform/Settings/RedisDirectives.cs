@@ -3,7 +3,7 @@ using static Torc.Server.Platform.Settings.DirectiveStatus;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>What becomes of a line of redis.conf.</summary>
+/// <summary>The result of converting a redis.conf directive to Torc's settings.</summary>
 internal enum DirectiveStatus
 {
     /// <summary>Torc has a setting with the same effect.</summary>
@@ -21,7 +21,7 @@ internal enum DirectiveStatus
 
 /// <summary>Directives that are treated alike.</summary>
 /// <param name="Status">Their status, unless it depends on the value.</param>
-/// <param name="Names">Separated by spaces; <c>*</c> is a wildcard.</param>
+/// <param name="Names">The directives' names, separated by spaces. <c>*</c> is a wildcard.</param>
 /// <param name="Advice">The Torc equivalent, or why none is needed.</param>
 internal sealed record RedisDirective(DirectiveStatus Status, string Names, string Advice);
 

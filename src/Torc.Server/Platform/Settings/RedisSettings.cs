@@ -1,8 +1,9 @@
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// Settings that only Redis has, and what of them Torc does. Programs look at them, and set them when they start. Another value would change nothing, so it is refused, and the user
-/// is told why.
+/// Emulates Redis configuration parameters that Torc does not have, because applications read and set them at startup.
+/// Each is either an alias of a Torc setting, or has a fixed value that describes Torc's behavior. Any other value
+/// would have no effect, so it is rejected with an explanation.
 /// </summary>
 internal static class RedisSettings
 {
@@ -30,7 +31,8 @@ internal static class RedisSettings
         ("daemonize", "no", "a node always runs in the foreground"),
     ];
 
-    private static readonly (string OfRedis, string Own)[] LogLevels = [("debug", "debug"), ("verbose", "debug"), ("notice", "info"), ("warning", "warning"), ("nothing", "error")];
+    private static readonly (string OfRedis, string Own)[] LogLevels =
+        [("debug", "debug"), ("verbose", "debug"), ("notice", "info"), ("warning", "warning"), ("nothing", "error")];
 
     /// <summary>Other names under which Redis or Valkey show a setting.</summary>
     private static readonly Dictionary<string, Setting<int>> Aliases = new(StringComparer.OrdinalIgnoreCase)
@@ -40,22 +42,30 @@ internal static class RedisSettings
         ["lua-time-limit"] = SettingTable.BusyReplyThreshold,
     };
 
-    /// <summary>By name, with their values.</summary>
+    /// <summary>Returns the names and values of these parameters for CONFIG GET.</summary>
     internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
             .Concat(Aliases.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Show(settings.Get(pair.Value)))))
-            .Append(KeyValuePair.Create(LogLevel, Array.FindLast(LogLevels, level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
+            .Append(KeyValuePair.Create(LogLevel, Array.FindLast(
+                LogLevels,
+                level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
 
-    /// <summary>Why another value is refused.</summary>
+    /// <summary>Returns the error message for an attempt to change a fixed parameter.</summary>
     internal static string WhyFixed(string name, string value)
     {
         string why = Array.Find(Table, row => row.Name == name).Why ?? "it is derived from Torc's own settings";
         return $"can't set immutable config: in Torc it is '{value}', because {why}";
     }
 
-    /// <summary>What is set in place of a wish: Torc's setting, where it has the same under another name.</summary>
+    /// <summary>
+    /// Translates a CONFIG SET name and value to the equivalent Torc setting. Pairs without an equivalent are returned
+    /// unchanged.
+    /// </summary>
     internal static KeyValuePair<string, string> Translate(KeyValuePair<string, string> wish) =>
         wish.Key.Equals(LogLevel, StringComparison.OrdinalIgnoreCase)
-            ? KeyValuePair.Create(SettingTable.LogLevel.Name, Array.Find(LogLevels, level => level.OfRedis.Equals(wish.Value, StringComparison.OrdinalIgnoreCase)).Own ?? wish.Value)
+            ? KeyValuePair.Create(
+                SettingTable.LogLevel.Name,
+                Array.Find(LogLevels, level => level.OfRedis.Equals(wish.Value, StringComparison.OrdinalIgnoreCase)).Own
+                    ?? wish.Value)
             : KeyValuePair.Create(Aliases.GetValueOrDefault(wish.Key)?.Name ?? wish.Key, wish.Value);
 }

@@ -2,7 +2,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Where the controller gets nodes from. None is live: who may send CONFIG SET is not to run commands, nor to choose whom the node calls.</summary>
+/// <summary>
+/// Configures how the autoscaler provisions nodes. The provisioner settings cannot be changed at run time, because
+/// CONFIG SET must not be a way to run shell commands or to choose which servers the node contacts.
+/// </summary>
 public static class ScalingSettings
 {
     private const string Group = "Scaling";

@@ -96,7 +96,13 @@ public static class SearchSettings
             : memoryBytes / 4,
         BuildRowsPerSecondMax = settings.Get(IndexRowsPerSecondMax),
         TimeoutMs = settings.Get(Timeout),
-        Limits = SearchLimits.Default with { DocumentsReadMax = settings.Get(DocumentsMax), MemoryBytesMax = settings.Get(MemoryMax), ResultsMax = settings.Get(ResultsMax), GroupsMax = settings.Get(GroupsMax) },
+        Limits = SearchLimits.Default with
+        {
+            DocumentsReadMax = settings.Get(DocumentsMax),
+            MemoryBytesMax = settings.Get(MemoryMax),
+            ResultsMax = settings.Get(ResultsMax),
+            GroupsMax = settings.Get(GroupsMax)
+        },
         CursorsMax = settings.Get(CursorsMax),
         CursorIdleMsMax = settings.Get(CursorIdleMax),
         FlushDropsIndexes = settings.Get(FlushDropsIndexes) == SwitchChoice.On,

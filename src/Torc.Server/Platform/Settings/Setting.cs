@@ -3,14 +3,14 @@ using System.Diagnostics.CodeAnalysis;
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// One setting of a node: the single description from which the option, the environment variable, the line of the
-/// configuration file, the validation, the help, CONFIG GET and the documentation all come.
+/// The definition of one node setting. The command-line option, environment variable, settings file entry, validation,
+/// help, CONFIG GET and documentation are all derived from it.
 /// </summary>
 /// <param name="Name">Lower-case words joined by hyphens; the option is <c>--name</c>.</param>
-/// <param name="Default">The default as text a user could have written.</param>
-/// <param name="Meaning">One sentence for a person.</param>
-/// <param name="Range">What is accepted, in words, e.g. <c>1 to 65535</c>.</param>
-/// <param name="Group">The heading it is listed under.</param>
+/// <param name="Default">The default value, in the syntax that a user would write.</param>
+/// <param name="Meaning">The description for the help and documentation.</param>
+/// <param name="Range">A description of the accepted values, such as <c>1 to 65535</c>.</param>
+/// <param name="Group">The heading under which the setting is listed.</param>
 public abstract record Setting(string Name, string Default, string Meaning, string Range, string Group)
 {
     public const string EnvironmentPrefix = "TORC_";
@@ -20,41 +20,53 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
 
     public string EnvironmentName => EnvironmentPrefix + Name.Replace('-', '_').ToUpperInvariant();
 
-    /// <summary>Another name by which it can be given, or empty.</summary>
+    /// <summary>An alternative name for the setting, or empty.</summary>
     public string Alias { get; init; } = "";
 
-    /// <summary>Why CONFIG SET refuses a value that does not parse.</summary>
+    /// <summary>The error message of CONFIG SET for a value that does not parse.</summary>
     public string Refusal
     {
         get => field ?? $"expected {Range}";
         init;
     }
 
-    /// <summary>A password: its value is not shown in messages.</summary>
+    /// <summary>Whether the value is sensitive, like a password, and must not appear in messages.</summary>
     public bool IsSecret { get; init; }
 
-    /// <summary>A path: <c>~</c> at its beginning is the user's home, as a shell would have it.</summary>
+    /// <summary>
+    /// Whether the value is a path, in which a leading <c>~</c> expands to the user's home directory.
+    /// </summary>
     public bool IsPath { get; init; }
 
-    /// <summary>The first version had it, and took quotes and a comment for a part of its value.</summary>
+    /// <summary>
+    /// Whether Torc's first version had this setting, and treated quotes and trailing comments as part of its value.
+    /// </summary>
     public bool WasReadWhole { get; init; }
 
-    /// <summary>It can change while the node runs; any other counts from the next start on.</summary>
+    /// <summary>
+    /// Whether the setting can change while the node runs. Other settings take effect at the next start.
+    /// </summary>
     public bool IsLive { get; init; }
 
-    /// <summary>For one that is not <see cref="IsLive"/>: when another value counts, for messages.</summary>
+    /// <summary>
+    /// For a setting that is not <see cref="IsLive"/>, the text that tells the user how to make a new value take
+    /// effect.
+    /// </summary>
     public string HowToChange { get; init; } = ReadAtStart;
 
-    /// <summary>A cluster or a data directory has its own value from when it was made, whatever is written later.</summary>
+    /// <summary>
+    /// Whether the cluster or data directory stores this value at creation, after which the configured value is
+    /// ignored.
+    /// </summary>
     public bool IsFixed => HowToChange != ReadAtStart;
 
-    /// <summary>Reads the text of a user; null when it is not acceptable.</summary>
+    /// <summary>Parses a value. Returns null if the text is invalid.</summary>
     public abstract object? Parse(string text);
 
-    /// <summary>A value as CONFIG GET shows it.</summary>
+    /// <summary>Formats a value for CONFIG GET.</summary>
     public abstract string Show(object value);
 
-    /// <summary>A value as a settings file has it, a secret too.</summary>
+    /// <summary>Formats a value for the settings file, without masking secrets.</summary>
     public string Write(object value) => value as string ?? Show(value);
 
     public bool IsSame(object one, object other) => Write(one) == Write(other);
@@ -71,5 +83,5 @@ public sealed record Setting<T>(
     public override string Show(object value) => Printer((T)value);
 }
 
-/// <summary>Reads a value as a user writes it.</summary>
+/// <summary>Parses the text of a setting's value.</summary>
 public delegate bool SettingParser<T>(string text, [NotNullWhen(true)] out T? value);

@@ -1,22 +1,27 @@
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>A parsed value and where the user wrote it, for messages.</summary>
-/// <param name="Value">As <see cref="Setting.Parse"/> gave it.</param>
-/// <param name="Place">An option, a variable or a line.</param>
-/// <param name="Earlier">What the first version took for the value, when that is something else; or null.</param>
+/// <param name="Value">The result of <see cref="Setting.Parse"/>.</param>
+/// <param name="Place">The option, environment variable or file line that set the value.</param>
+/// <param name="Earlier">
+/// The value as Torc's first version would have read it, including quotes and comments. Null if that makes no
+/// difference.
+/// </param>
 public readonly record struct WrittenValue(object Value, string Place, string? Earlier = null);
 
-/// <summary>What was read so far, of all places; a later one overrules an earlier one.</summary>
+/// <summary>Accumulates settings from all sources. A later source overrides an earlier one.</summary>
 internal sealed class SettingDraft
 {
     private bool _hasSuggestedConversion;
 
     internal Dictionary<string, WrittenValue> Written { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>For the log: what is not wrong enough to refuse.</summary>
+    /// <summary>Problems that are logged, but do not prevent startup.</summary>
     internal List<string> Warnings { get; } = [];
 
-    /// <summary>Collected instead of thrown, so that the user can correct all of them at once.</summary>
+    /// <summary>
+    /// The errors found so far. They are collected instead of thrown, so that the user can correct all of them at once.
+    /// </summary>
     internal List<string> Mistakes { get; } = [];
 
     /// <summary>The settings whose values were rejected.</summary>
@@ -56,7 +61,10 @@ internal sealed class SettingDraft
         return setting.IsPath && (meant == "~" || meant.StartsWith("~/", StringComparison.Ordinal)) ? Home(setting, place) + meant[1..] : meant;
     }
 
-    /// <summary>A secret that the first version took as it stands is never refused, and never becomes none because of a comment or a line's end.</summary>
+    /// <summary>
+    /// Extracts a secret's value leniently. Torc's first version took secrets verbatim, so malformed quoting is only a
+    /// warning, and stripping a comment or line ending never leaves the secret empty.
+    /// </summary>
     private string MeantSecret(Setting setting, ValueText text, string place)
     {
         if (text.Problem.Length > 0)
@@ -72,8 +80,11 @@ internal sealed class SettingDraft
         return text.AsWritten;
     }
 
-    /// <summary>An address may have a name and a password in front of its host.</summary>
-    private static string WithoutLogin(string text) => text.Split("://", 2) is [string scheme, string rest] && rest.LastIndexOf('@') is >= 0 and int end ? $"{scheme}://...{rest[end..]}" : text;
+    /// <summary>Masks the user name and password in a URL.</summary>
+    private static string WithoutLogin(string text) =>
+        text.Split("://", 2) is [string scheme, string rest] && rest.LastIndexOf('@') is >= 0 and int end
+        ? $"{scheme}://...{rest[end..]}"
+        : text;
 
     private static string Home(Setting setting, string place) => Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home
         ? home.TrimEnd('/')

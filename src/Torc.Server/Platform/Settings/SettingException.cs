@@ -3,7 +3,10 @@ namespace Torc.Server.Platform.Settings;
 /// <summary>An unusable configuration. Each mistake is one line that names the setting and says what to do.</summary>
 public sealed class SettingException(string message) : Exception(message)
 {
-    /// <summary>The setting may be right, as with a port that is still in use, so a restart may help.</summary>
+    /// <summary>
+    /// Whether the failure may be temporary, such as a port that is still in use, so that a restart may succeed with
+    /// the same settings.
+    /// </summary>
     internal bool IsTransient { get; init; }
 
     internal static void ThrowIfAny(IReadOnlyList<string> mistakes)

@@ -1,19 +1,23 @@
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// Gathers what the user wrote. A setting given in several places is taken from the first of: command line,
-/// environment, configuration file; else it has its default. Every place is checked, also where it is overruled, so
-/// that a mistake does not lie in wait.
+/// Reads the user's settings from all sources. The order of precedence is the command line, the environment, the
+/// settings file, and the default. Overridden values are validated too, so that a mistake does not stay hidden until
+/// the override is removed.
 /// </summary>
 public static class SettingSources
 {
     public const string ConfigFileVariable = Setting.EnvironmentPrefix + "CONFIG";
 
-    /// <summary>Of Torc's own tests and tools, which may be set where a node is started.</summary>
-    private static readonly string[] ToolVariables = ["TORC_CI_SEEDS", "TORC_DEEP_CHECKS", "TORC_FIGURES", "TORC_KILL_TEST", "TORC_NIGHTLY_SEEDS", "TORC_REWRITE_GOLDEN", "TORC_SIDEKIQ_PORT", "TORC_SYSTEM_TESTS"];
+    /// <summary>Variables of Torc's own tests and tools, which a node may inherit and must not warn about.</summary>
+    private static readonly string[] ToolVariables =
+    [
+        "TORC_CI_SEEDS", "TORC_DEEP_CHECKS", "TORC_FIGURES", "TORC_KILL_TEST", "TORC_NIGHTLY_SEEDS",
+        "TORC_REWRITE_GOLDEN", "TORC_SIDEKIQ_PORT", "TORC_SYSTEM_TESTS"
+    ];
 
     /// <param name="options">Options of the command line, by setting name.</param>
-    /// <param name="environment">All environment variables; those with the prefix TORC_ count.</param>
+    /// <param name="environment">All environment variables. Only those with the prefix TORC_ are used.</param>
     /// <param name="configFile">The path of --config, or null.</param>
     public static SettingValues Read(
         IReadOnlyDictionary<string, string> options, IReadOnlyDictionary<string, string> environment, string? configFile)
@@ -61,18 +65,20 @@ public static class SettingSources
             if (SettingTable.Find(name) is { } setting)
                 draft.Add(name, InEnvironment(setting, text), $"environment variable {variable}");
             else if (SettingSuggestion.Mistyped(name) is not null)
-                draft.Add(name, ValueText.Plain(text), $"environment variable {variable}"); // which refuses it
+                // Reports the unknown name as an error.
+                draft.Add(name, ValueText.Plain(text), $"environment variable {variable}");
             else if (!ToolVariables.Contains(variable) && SettingSuggestion.Of(name) is { } meant)
                 draft.Warnings.Add(
                     $"the environment variable {variable} is not a setting and is ignored. Did you mean "
                     + $"{meant.EnvironmentName}?");
-            // A name that is near to none, by letters or by meaning, is somebody else's variable.
+            // A variable that resembles no setting is assumed to belong to other software.
         }
     }
 
     /// <summary>
-    /// A shell takes quotes and comments away before they get here; docker's --env-file and the like do not. A secret that a shell passed on may hold a <c>#</c>
-    /// after a space, so that only quotes around all of it are looked at.
+    /// Strips quotes and comments from an environment variable, because tools such as Docker's --env-file pass them
+    /// through, unlike a shell. A secret may legitimately contain a <c>#</c> after a space, so only quotes around its
+    /// entire value are stripped.
     /// </summary>
     private static ValueText InEnvironment(Setting setting, string text)
     {
@@ -82,8 +88,8 @@ public static class SettingSources
     }
 
     /// <summary>
-    /// Kubernetes puts TORC_SERVICE_HOST, TORC_PORT=tcp://..., TORC_PORT_6379_TCP and the like into every pod beside a
-    /// service whose name begins with torc; they are not settings.
+    /// Detects the variables that Kubernetes injects into pods for a service whose name begins with torc, such as
+    /// TORC_SERVICE_HOST, TORC_PORT=tcp://... and TORC_PORT_6379_TCP. They are not settings.
     /// </summary>
     private static bool IsServiceLink(string variable, string text) =>
         text.StartsWith("tcp://", StringComparison.Ordinal)

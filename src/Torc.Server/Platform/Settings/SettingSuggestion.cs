@@ -1,14 +1,14 @@
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// Finds the setting that a user meant by a name that none has: by what other programs call it, by the least typing errors, or by a name that
-/// is part of the given one.
+/// Suggests a setting for an unknown name. It tries synonyms from other software, then the smallest edit distance, and
+/// then settings whose names are contained in the unknown name.
 /// </summary>
 internal static class SettingSuggestion
 {
     private const string Prefix = "torc-";
 
-    /// <summary>Names of the same in Redis, other databases, container images and everyday speech.</summary>
+    /// <summary>Common synonyms, including the names that Redis, other databases and container images use.</summary>
     private static readonly Dictionary<string, Setting> OtherNames = new(StringComparer.Ordinal)
     {
         ["password"] = SettingTable.RequirePass,
@@ -63,11 +63,14 @@ internal static class SettingSuggestion
         return SettingTable.Find(plain) ?? OtherNames.GetValueOrDefault(plain) ?? Mistyped(plain) ?? Within(plain);
     }
 
-    /// <summary>The one whose name is nearest by typing errors, or null when none is near.</summary>
+    /// <summary>Returns the setting whose name has the smallest edit distance, or null if none is close.</summary>
     internal static Setting? Mistyped(string name) =>
         NearestName.Of(name, SettingTable.All.Select(static setting => setting.Name)) is { } nearest ? SettingTable.Find(nearest) : null;
 
-    /// <summary>As <c>data</c> is within <c>data-dir</c>: the longest of them.</summary>
+    /// <summary>
+    /// Returns the setting with the longest name whose words all occur in the given name, such as <c>data</c> for
+    /// <c>data-dir</c>.
+    /// </summary>
     private static Setting? Within(string name)
     {
         string[] words = name.Split('-');

@@ -3,17 +3,21 @@ using System.Text;
 
 namespace Torc.Server.Cli.Shell.Editing;
 
-/// <summary>Where text ends up on a terminal of some width that breaks lines when they are full.</summary>
+/// <summary>Computes the display width of text and cursor positions on a terminal that wraps long lines.</summary>
 internal static class Cells
 {
-    /// <summary>First and last of the letters that take two cells: East Asian scripts and pictures.</summary>
+    /// <summary>The inclusive code point ranges of double-width characters: East Asian scripts and emoji.</summary>
     private static readonly (int First, int Last)[] Wide =
     [
-        (0x1100, 0x115F), (0x2E80, 0xA4CF), (0xAC00, 0xD7A3), (0xF900, 0xFAFF), (0xFE30, 0xFE6F), (0xFF00, 0xFF60), (0xFFE0, 0xFFE6), (0x1F300, 0x1F64F), (0x1F680, 0x1F6FF),
+        (0x1100, 0x115F), (0x2E80, 0xA4CF), (0xAC00, 0xD7A3), (0xF900, 0xFAFF), (0xFE30, 0xFE6F), (0xFF00, 0xFF60),
+        (0xFFE0, 0xFFE6), (0x1F300, 0x1F64F), (0x1F680, 0x1F6FF),
         (0x1F900, 0x1F9FF), (0x20000, 0x3FFFD),
     ];
 
-    /// <summary>Row and column behind a text that begins at a place; a full row ends at the beginning of the next.</summary>
+    /// <summary>
+    /// Returns the cursor position after printing text from a start position. If the text fills its last row exactly,
+    /// that is the start of the next row.
+    /// </summary>
     internal static (int Row, int Column) After((int Row, int Column) place, string text, int columns)
     {
         (int row, int column) = place;

@@ -1,6 +1,6 @@
 namespace Torc.Server.Cli.Shell.Editing;
 
-/// <summary>What the line editor needs of a terminal.</summary>
+/// <summary>The terminal operations that the line editor uses.</summary>
 internal interface ITerminal
 {
     int Columns { get; }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Torc.Server.Cli.Shell.Editing;
 
-/// <summary>A line under way and where its cursor is. Moves go by what a person takes for one letter.</summary>
+/// <summary>The line being edited and its cursor position. The cursor moves by grapheme clusters.</summary>
 internal sealed class LineBuffer
 {
     internal string Text { get; private set; } = "";
@@ -22,7 +22,7 @@ internal sealed class LineBuffer
 
     internal void Insert(string text) => Replace(Cursor, Cursor, text);
 
-    /// <summary>Puts a text in place of all that stands before the cursor.</summary>
+    /// <summary>Replaces all text before the cursor.</summary>
     internal void ReplaceBeforeCursor(string text) => Replace(0, Cursor, text);
 
     internal void MoveTo(int index) => Cursor = Math.Clamp(index, 0, Text.Length);

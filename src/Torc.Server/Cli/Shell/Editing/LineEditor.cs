@@ -10,21 +10,22 @@ internal enum LineEnd
     /// <summary>Ctrl-C: the line is dropped.</summary>
     Cancelled,
 
-    /// <summary>Ctrl-D on an empty line: no more lines.</summary>
+    /// <summary>Ctrl-D on an empty line, which ends the input.</summary>
     Left,
 }
 
 /// <summary>
-/// Edits a line on a terminal with the keys of a Unix shell, its history, completion by Tab and a dim hint behind the line. Packages that do this either
-/// lack some of it, or take longer to load than a command takes.
+/// A terminal line editor with readline key bindings, history, tab completion and a dimmed hint after the input.
+/// Existing packages either lack some of these features or take longer to load than a command takes to run.
 /// </summary>
-/// <param name="terminal">Where it happens.</param>
+/// <param name="terminal">The terminal to read keys from and draw on.</param>
 /// <param name="history">Earlier lines.</param>
-/// <param name="complete">What may stand in place of all that stands before the cursor.</param>
-/// <param name="hint">What may follow a line; not part of it.</param>
+/// <param name="complete">Returns the completions of the text before the cursor, each as a full replacement.</param>
+/// <param name="hint">Returns the hint to display after a line. The hint is not part of the input.</param>
 internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<string, IReadOnlyList<string>> complete, Func<string, string> hint)
 {
-    private const char CtrlA = '\x01', CtrlB = '\x02', CtrlC = '\x03', CtrlD = '\x04', CtrlE = '\x05', CtrlF = '\x06', CtrlH = '\b', CtrlK = '\v', CtrlL = '\f', CtrlN = '\x0e',
+    private const char CtrlA = '\x01', CtrlB = '\x02', CtrlC = '\x03', CtrlD = '\x04', CtrlE = '\x05',
+        CtrlF = '\x06', CtrlH = '\b', CtrlK = '\v', CtrlL = '\f', CtrlN = '\x0e',
         CtrlP = '\x10', CtrlU = '\x15', CtrlW = '\x17', Escape = '\x1b', Delete = '\x7f';
 
     private const string ClearBelow = "\x1b[J", ClearAll = "\x1b[H\x1b[2J", Dim = "\x1b[2m", Plain = "\x1b[0m";
@@ -172,7 +173,7 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         }
     }
 
-    /// <summary>Earlier lines, and behind the last of them the one that was under way.</summary>
+    /// <summary>Loads a history entry. The index after the last entry restores the line that was being typed.</summary>
     private void Recall(int index)
     {
         if (index < 0 || index > history.Lines.Count)
@@ -183,7 +184,9 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         _line.Set(index == history.Lines.Count ? _draft : history.Lines[index]);
     }
 
-    /// <summary>As far as all that is possible agrees; where it does not, it is listed.</summary>
+    /// <summary>
+    /// Extends the input to the longest common prefix of the completions, or lists them if that adds nothing.
+    /// </summary>
     private void Complete()
     {
         string typed = _line.BeforeCursor;
@@ -217,7 +220,7 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         _cursorRow = 0;
     }
 
-    /// <summary>Draws the whole line anew, from the row on in which it begins.</summary>
+    /// <summary>Redraws the whole line, starting at its first row.</summary>
     private void Draw(bool withHint)
     {
         int columns = terminal.Columns;
@@ -229,7 +232,7 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         (int Row, int Column) end = Cells.After(start, _line.Text, columns);
         (int Row, int Column) cursor = Cells.After(start, _line.BeforeCursor, columns);
         if (end.Column == 0 && end.Row > 0)
-            output.Append("\r\n"); // the terminal itself waits with the next row until something stands there
+            output.Append("\r\n"); // Force the wrap, which a terminal defers until the next character.
         string rest = withHint && _line.IsAtEnd ? hint(_line.Text) : "";
         if (rest.Length > 0 && end.Column + Cells.WidthOf(rest) < columns)
             output.Append(Dim).Append(rest).Append(Plain);

@@ -1,8 +1,8 @@
 namespace Torc.Server.Cli.Shell.Editing;
 
 /// <summary>
-/// Earlier lines, kept in a file that only its user can read. Several shells may add to it at once. Without a file, or when it cannot be written, the
-/// lines of this shell are there all the same.
+/// The command history, stored in a file that only its owner can read. Several shells may append to the file
+/// concurrently. If there is no writable file, this session's history is still kept in memory.
 /// </summary>
 internal sealed class LineHistory
 {
@@ -32,7 +32,10 @@ internal sealed class LineHistory
 
     internal IReadOnlyList<string> Lines => _lines;
 
-    /// <summary>Where programs keep such things: <c>$XDG_STATE_HOME</c>, else <c>~/.local/state</c>; null without a home.</summary>
+    /// <summary>
+    /// Returns the history file's path under <c>$XDG_STATE_HOME</c> or else <c>~/.local/state</c>, or null if there is
+    /// no home directory.
+    /// </summary>
     internal static string? DefaultPath(Func<string, string?> variable)
     {
         string? state = variable("XDG_STATE_HOME") is { Length: > 0 } given && Path.IsPathRooted(given) ? given
@@ -40,7 +43,7 @@ internal sealed class LineHistory
         return state is null ? null : Path.Combine(state, "torc", "history");
     }
 
-    /// <summary>Keeps a line, unless it is the last one again.</summary>
+    /// <summary>Appends a line, unless it repeats the previous line.</summary>
     internal void Add(string line)
     {
         if (_lines.Count > 0 && _lines[^1] == line)
@@ -59,7 +62,7 @@ internal sealed class LineHistory
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // The shell is worth more than its history.
+            // A failure to save the history must not terminate the shell.
         }
     }
 }

@@ -5,13 +5,18 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Shell.Sql;
 
-/// <summary>An error of <c>TORC.SQL</c> for people: its message, the line with a caret under the place, and the hint.</summary>
+/// <summary>
+/// Formats a <c>TORC.SQL</c> error for display: the message, the source line with a caret under the error, and the
+/// hint.
+/// </summary>
 internal static partial class ErrorText
 {
     internal const int ColumnsWithoutScreen = 120;
     private const string Indent = "  ", Cut = "...";
 
-    /// <param name="place">Stands before the number of the line; null: no line is named.</param>
+    /// <param name="place">
+    /// The text before the line number, such as a file name, or null to omit the line number.
+    /// </param>
     internal static string Of(string error, TypedStatement statement, string? place, int columns)
     {
         Match parts = Parts().Match(error);
@@ -25,17 +30,21 @@ internal static partial class ErrorText
             if (string.IsNullOrWhiteSpace(after))
                 before = before.TrimEnd('\r', '\n');
             line += before.AsSpan().Count('\n');
-            lines.AddRange(Pointed(Shown(before[(before.LastIndexOf('\n') + 1)..]), Shown(after.Split('\n', 2)[0].TrimEnd()), columns - Indent.Length - (2 * Cut.Length)));
+            lines.AddRange(Pointed(Shown(before[(before.LastIndexOf('\n') + 1)..]),
+                Shown(after.Split('\n', 2)[0].TrimEnd()), columns - Indent.Length - (2 * Cut.Length)));
         }
         if (parts.Groups["hint"].Length > 0)
             lines.Add(TerminalEscaping.Text(parts.Groups["hint"].Value));
-        string head = $"{(place is null ? "" : $"{place}{line}: ")}{(message.StartsWith("ERR ", StringComparison.Ordinal) ? $"ERROR: {message[4..]}" : message)}";
+        string head = $"{(place is null ? "" : $"{place}{line}: ")}"
+            + $"{(message.StartsWith("ERR ", StringComparison.Ordinal) ? $"ERROR: {message[4..]}" : message)}";
         return string.Join('\n', lines.Prepend(TerminalEscaping.Text(head)));
     }
 
     private static string Shown(string text) => TerminalEscaping.Text(text.Replace('\t', ' '));
 
-    /// <summary>Of a long line only what is near the place.</summary>
+    /// <summary>
+    /// Returns the source line and the caret line. A long line is trimmed to the text around the error.
+    /// </summary>
     private static string[] Pointed(string before, string after, int room)
     {
         int kept = Fitting(before.EnumerateRunes().Reverse(), Math.Max(room * 2 / 3, room - Cells.WidthOf(after)));
@@ -44,8 +53,9 @@ internal static partial class ErrorText
         return [left + after[..following] + (following < after.Length ? Cut : ""), new string(' ', Cells.WidthOf(left)) + "^"];
     }
 
-    /// <summary>The length of as many of the letters as there is room for.</summary>
-    private static int Fitting(IEnumerable<System.Text.Rune> letters, int room) => letters.TakeWhile(rune => (room -= Cells.WidthOf(rune)) >= 0).Sum(static rune => rune.Utf16SequenceLength);
+    /// <summary>Returns the UTF-16 length of the longest prefix that fits in the given number of columns.</summary>
+    private static int Fitting(IEnumerable<System.Text.Rune> letters, int room) =>
+        letters.TakeWhile(rune => (room -= Cells.WidthOf(rune)) >= 0).Sum(static rune => rune.Utf16SequenceLength);
 
     [GeneratedRegex(@"^(?<message>.*) \(SQLSTATE (?<code>\w{5})(, position (?<position>\d+))?\)\.? ?(?<hint>.*)$", RegexOptions.Singleline)]
     private static partial Regex Parts();

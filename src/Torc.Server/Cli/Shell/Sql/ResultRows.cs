@@ -3,7 +3,7 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Shell.Sql;
 
-/// <summary>What a query gave, each value as PostgreSQL writes it.</summary>
+/// <summary>The result of a query, with each value in PostgreSQL's text format.</summary>
 internal sealed record ResultRows(string[] Names, string[] Types, IReadOnlyList<string?[]> Rows)
 {
     internal static ResultRows Of(RespValue reply)
@@ -21,18 +21,27 @@ internal sealed record ResultRows(string[] Names, string[] Types, IReadOnlyList<
 
     internal bool IsNumber(int column) => Types[column] is "smallint" or "integer" or "bigint" or "numeric" or "real" or "double precision" or "oid";
 
-    /// <summary>As COPY writes it: NULL is nothing, and an empty text is a pair of quotes.</summary>
+    /// <summary>
+    /// Formats the rows as CSV. As in PostgreSQL's COPY, NULL is an empty field, and an empty string is a pair of
+    /// quotes.
+    /// </summary>
     internal IEnumerable<string> Csv(bool isForTerminal) => Rows.Prepend(Names).Select(row => string.Join(',', row.Select(value =>
     {
-        string field = value is not null && (value is "" or "\\." || value.AsSpan().ContainsAny(",\"\r\n")) ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : value ?? "";
+        string field = value is not null && (value is "" or "\\." || value.AsSpan().ContainsAny(",\"\r\n"))
+            ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+            : value ?? "";
         return isForTerminal ? TerminalEscaping.Text(field) : field;
     })));
 
-    /// <summary>A name that was there before gets a number, since readers of JSON would drop one of the values.</summary>
+    /// <summary>
+    /// Formats each row as a JSON object. A duplicate column name gets a numeric suffix, because JSON parsers would
+    /// drop one of the values.
+    /// </summary>
     internal IEnumerable<string> Json()
     {
         HashSet<string> taken = [];
-        string[] keys = [.. Names.Select(name => TerminalEscaping.JsonString(Enumerable.Range(2, Names.Length).Select(number => $"{name}_{number}").Prepend(name).First(taken.Add)))];
+        string[] keys = [.. Names.Select(name => TerminalEscaping.JsonString(
+            Enumerable.Range(2, Names.Length).Select(number => $"{name}_{number}").Prepend(name).First(taken.Add)))];
         return Rows.Select(row => $"{{{string.Join(',', row.Select((value, column) => $"{keys[column]}:{JsonOf(value, column)}"))}}}");
     }
 

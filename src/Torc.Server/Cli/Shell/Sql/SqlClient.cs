@@ -6,7 +6,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Shell.Sql;
 
-/// <summary>Sends statements to one node. A second connection asks how far a long one is, and ends it at Ctrl-C.</summary>
+/// <summary>
+/// Sends SQL statements to one node. A second connection polls the progress of a long statement, and cancels it on
+/// Ctrl-C.
+/// </summary>
 internal sealed partial class SqlClient : IDisposable
 {
     private const int LookMs = 100, LooksBeforeProgress = 10;
@@ -18,7 +21,7 @@ internal sealed partial class SqlClient : IDisposable
     private long _id;
     private int _interrupts;
 
-    /// <param name="progress">A terminal; null: progress is not shown.</param>
+    /// <param name="progress">The terminal on which to show progress, or null to show none.</param>
     internal SqlClient(ShellOptions options, TextWriter? progress)
     {
         var at = new HostAndPort(options.Host, options.Port);
@@ -34,7 +37,7 @@ internal sealed partial class SqlClient : IDisposable
 
     internal bool IsInTransaction => _memory.IsInTransaction;
 
-    /// <summary>Ctrl-C was pressed since the last statement began.</summary>
+    /// <summary>Whether Ctrl-C has been pressed since the last statement began.</summary>
     internal bool IsInterrupted => Volatile.Read(ref _interrupts) > 0;
 
     internal void Connect()
@@ -43,7 +46,10 @@ internal sealed partial class SqlClient : IDisposable
         _id = Call(_link, "CLIENT", "ID").Integer;
     }
 
-    /// <summary>Never on a new connection: that would lack the transaction and the settings of the old one.</summary>
+    /// <summary>
+    /// Runs a statement. Never reconnects, because a new connection would lack the open transaction and the session's
+    /// settings.
+    /// </summary>
     internal RespValue Run(string statement, params string[] parameters)
     {
         if (!IsConnected)
@@ -66,7 +72,9 @@ internal sealed partial class SqlClient : IDisposable
         _beside.Close();
     }
 
-    /// <summary>Statements never run as another user than the one who was asked for.</summary>
+    /// <summary>
+    /// Aborts the connection if its setup fails, so that a failed login cannot run statements as another user.
+    /// </summary>
     private static void Refuse(string refusal) => throw new NoConnectionException(refusal.TrimEnd('.'));
 
     private static RespValue Call(ServerLink link, params string[] words)
@@ -80,7 +88,9 @@ internal sealed partial class SqlClient : IDisposable
     [GeneratedRegex(@"^(commit|end|rollback|abort)(\s+(work|transaction))?\s*$", RegexOptions.IgnoreCase)]
     private static partial Regex EndOfTransaction();
 
-    /// <summary>The second Ctrl-C waits for the node no longer.</summary>
+    /// <summary>
+    /// Counts a Ctrl-C. The second one closes the connections instead of waiting for the cancellation.
+    /// </summary>
     private void OnInterrupt(PosixSignalContext context)
     {
         context.Cancel = true;
@@ -103,7 +113,10 @@ internal sealed partial class SqlClient : IDisposable
             _progress?.Write(ClearLine);
     }
 
-    /// <summary>False: the statement has not begun yet. Who may not use CLIENT UNBLOCK ends the statement with their connection.</summary>
+    /// <summary>
+    /// Cancels the running statement. Returns false if it has not started yet. If the user may not run CLIENT UNBLOCK,
+    /// cancels the statement by closing the connection.
+    /// </summary>
     private bool TryEnd()
     {
         if (_id != 0 && Ask("CLIENT", "UNBLOCK", $"{_id}", "ERROR") is { } reply)
@@ -120,7 +133,7 @@ internal sealed partial class SqlClient : IDisposable
         return running is not null;
     }
 
-    /// <summary>Null: refused, or not answered.</summary>
+    /// <summary>Runs a command on the second connection. Returns null on an error reply or an I/O failure.</summary>
     private RespValue? Ask(params string[] words)
     {
         try

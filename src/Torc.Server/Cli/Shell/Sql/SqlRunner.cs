@@ -10,12 +10,14 @@ internal enum StatementEnd
     Done,
     Failed,
 
-    /// <summary>It was <c>\q</c>.</summary>
+    /// <summary>The user entered <c>\q</c>.</summary>
     Left,
 }
 
-/// <summary>Carries out statements and commands with a backslash, and shows what comes of them.</summary>
-/// <param name="screen">Null: no terminal reads <paramref name="output"/>.</param>
+/// <summary>Runs SQL statements and backslash commands, and prints their results.</summary>
+/// <param name="screen">
+/// The terminal that displays <paramref name="output"/>, or null if the output is redirected.
+/// </param>
 internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter output, TextWriter errors, ITerminal? screen)
 {
     private const string Tables = "SELECT table_name AS \"table\" FROM information_schema.tables WHERE table_schema = 'public' ORDER BY 1";
@@ -32,8 +34,8 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
           \q, Ctrl-D   leaves the shell
         """;
 
-    /// <summary>Up to the first error; the exit code.</summary>
-    /// <param name="path">Null: it is no file.</param>
+    /// <summary>Runs a script up to its first error, and returns the exit code.</summary>
+    /// <param name="path">The script's path for error messages, or null if it does not come from a file.</param>
     internal int RunScript(TextReader script, string? path)
     {
         foreach (TypedStatement statement in StatementLines.Of(script))
@@ -61,7 +63,9 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
         return ExitCode.Failed;
     }
 
-    /// <param name="place">Stands before the number of the line in an error; null: errors name no line.</param>
+    /// <param name="place">
+    /// The text before the line number in an error message, or null to omit the line number.
+    /// </param>
     internal StatementEnd Run(TypedStatement statement, string? place)
     {
         if (!statement.Text.StartsWith('\\'))
@@ -77,7 +81,11 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
             case ["\\dt" or "\\d"]:
                 return Show(client.Run(Tables), command, place);
             case ["\\d", var name]:
-                return Describe(name is ['"', .. var quoted, '"'] ? quoted.Replace("\"\"", "\"", StringComparison.Ordinal) : name.ToLowerInvariant(), command, place);
+                return Describe(
+                    name is ['"', .. var quoted, '"']
+                        ? quoted.Replace("\"\"", "\"", StringComparison.Ordinal)
+                        : name.ToLowerInvariant(),
+                    command, place);
             default:
                 errors.WriteLine(ErrorText.Of($"ERR there is no command {statement.Text}. Type \\? for a list.",
                     command, place, int.MaxValue));
@@ -85,7 +93,10 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
         }
     }
 
-    /// <summary>A prefix without an index is in no catalogue: a query tells its columns.</summary>
+    /// <summary>
+    /// Lists a table's columns. A key prefix without an index can be queried as a table but is not in the catalog, so
+    /// its columns are taken from an empty query.
+    /// </summary>
     private StatementEnd Describe(string table, TypedStatement command, string? place)
     {
         RespValue reply = client.Run(Columns, table);

@@ -4,7 +4,7 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Shell.Sql;
 
-/// <summary>A person who types statements at a terminal.</summary>
+/// <summary>The interactive mode of <c>torc sql</c>.</summary>
 internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal terminal, LineHistory history)
 {
     private readonly List<string> _typed = [];
@@ -16,7 +16,8 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
     internal int Run()
     {
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, static context => context.Cancel = true);
-        var editor = new LineEditor(terminal, history, static typed => [typed], static _ => ""); // a tab, as pasted statements have it, becomes a space
+        // This completion function turns each tab in a pasted statement into a space.
+        var editor = new LineEditor(terminal, history, static typed => [typed], static _ => "");
         Say($"Connected to {client.At}. Type \\? for help.");
         while (true)
         {
@@ -32,7 +33,7 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
         }
     }
 
-    /// <summary>False: the line asked to leave.</summary>
+    /// <summary>Handles an entered line. Returns false if the user asked to exit.</summary>
     private bool Enter(string line)
     {
         if (_lines.IsEmpty && line.Trim().TrimEnd(';') is "exit" or "quit")
@@ -45,7 +46,9 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
         return statements.Select(Carry).FirstOrDefault(static end => end != StatementEnd.Done) != StatementEnd.Left;
     }
 
-    /// <summary>A statement comes back as one line, unless that would change its meaning.</summary>
+    /// <summary>
+    /// Saves the typed statement in the history as one line, unless joining its lines would change its meaning.
+    /// </summary>
     private void Remember()
     {
         string[] kept = _needsItsLines ? [.. _typed] : [string.Join(' ', _typed.Select(static line => line.Trim()))];
@@ -74,7 +77,9 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
         return StatementEnd.Failed;
     }
 
-    /// <summary>False: the statement was meant for a transaction that is gone.</summary>
+    /// <summary>
+    /// Reconnects. Returns false if a transaction was lost, in which case the pending statement must not be sent.
+    /// </summary>
     private bool Reconnect()
     {
         bool wasInTransaction = client.IsInTransaction;

@@ -4,7 +4,7 @@ using Torc.Sql.Syntax;
 namespace Torc.Server.Cli.Shell.Sql;
 
 /// <summary>A statement without its semicolon, or a line that begins with a backslash.</summary>
-/// <param name="Line">Where it begins, from 1.</param>
+/// <param name="Line">The 1-based number of the line on which the statement starts.</param>
 internal readonly record struct TypedStatement(string Text, int Line);
 
 /// <summary>Gathers lines into statements.</summary>
@@ -12,7 +12,7 @@ internal sealed class StatementLines
 {
     private readonly StringBuilder _begun = new();
 
-    /// <summary>From a quote or a comment on that is not closed yet. It follows <see cref="_begun"/>.</summary>
+    /// <summary>The text from the start of an unclosed quote or comment. It continues <see cref="_begun"/>.</summary>
     private string _open = "";
     private int _line = 1, _firstLine;
 
@@ -20,7 +20,9 @@ internal sealed class StatementLines
 
     internal bool IsInQuotes => _open.Length > 0;
 
-    /// <summary>Lines with their ends as they are: within quotes those belong to a value.</summary>
+    /// <summary>
+    /// Splits a script into statements. Line endings are preserved, because inside quotes they are part of a value.
+    /// </summary>
     internal static IEnumerable<TypedStatement> Of(TextReader script)
     {
         var lines = new StatementLines();
@@ -37,7 +39,7 @@ internal sealed class StatementLines
             yield return new TypedStatement(lines._begun + lines._open, lines._begun.Length > 0 ? lines._firstLine : lines._line);
     }
 
-    /// <summary>The statements that a line ends.</summary>
+    /// <summary>Adds a line, and returns the statements that it completes.</summary>
     internal List<TypedStatement> Add(string line)
     {
         if (!IsInQuotes && line.TrimStart().StartsWith('\\'))

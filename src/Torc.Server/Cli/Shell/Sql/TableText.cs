@@ -4,15 +4,20 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Server.Cli.Shell.Sql;
 
-/// <summary>Rows as a table no wider than the screen. The widest columns break their values into lines; nothing is cut off.</summary>
+/// <summary>
+/// Formats rows as a table that fits the screen. Values in the widest columns are wrapped, never truncated.
+/// </summary>
 internal static class TableText
 {
     private const string Between = " | ", Null = "NULL";
 
-    /// <summary>A table that needs narrower columns is shown row by row, a line for each value.</summary>
+    /// <summary>
+    /// The minimum width of a wrapped column. If the table would need narrower columns, each value is printed on its
+    /// own line instead.
+    /// </summary>
     private const int BrokenWidthMin = 10;
 
-    /// <summary>Without a screen, one long value does not make all lines that long.</summary>
+    /// <summary>Limits padding, so that one long value does not widen every line of redirected output.</summary>
     private const int PaddingMax = 200;
 
     internal static IEnumerable<string> Lines(ResultRows result, int columns)
@@ -35,7 +40,9 @@ internal static class TableText
     {
         int left = Math.Min(names.Max(Cells.WidthOf), columns / 3);
         int[] widths = [left, columns - left - Between.Length];
-        return rows.SelectMany((row, number) => row.SelectMany((value, column) => Row([names[column], value], widths, static _ => false)).Prepend($"-- row {number + 1}"));
+        return rows.SelectMany((row, number) => row
+            .SelectMany((value, column) => Row([names[column], value], widths, static _ => false))
+            .Prepend($"-- row {number + 1}"));
     }
 
     private static IEnumerable<string> Row(string[] values, int[] widths, Func<int, bool> isAtRight)
