@@ -6,7 +6,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>Aggregates and window functions. An aggregate that SQLite has not gathers its values in an array, of which a function of ours makes the result.</summary>
+/// <summary>
+/// Translates aggregates and window functions to SQLite's SQL. An aggregate that SQLite lacks collects its values in a
+/// JSON array, from which a custom function computes the result.
+/// </summary>
 internal sealed class AggregateBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     public static IReadOnlyList<string> Aggregates { get; } =
@@ -19,7 +22,8 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     public static bool IsAggregate(string name) => Aggregates.Contains(name);
 
     /// <summary>
-    /// The SQLite aggregate for a part of a result. Its own sum is exact only for integers that fit in 64 bits.
+    /// Returns the SQLite function for a partial aggregate. Most sums use custom functions, because SQLite's sum is
+    /// exact only for integers that fit in 64 bits.
     /// </summary>
     public static string FunctionOf(Summing summing, SqlType result, bool isWindow = false) => summing switch
     {
@@ -39,7 +43,8 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     public Typed Bind(Call call)
     {
         if (scope.Clause is { } clause && (call.Over is not null || clause != "a window function"))
-            throw new SqlException(call.Over is null ? SqlState.Grouping : SqlState.Windowing, $"{(call.Over is null ? "aggregate" : "window")} functions are not allowed in {clause}", call.At);
+            throw new SqlException(call.Over is null ? SqlState.Grouping : SqlState.Windowing,
+                $"{(call.Over is null ? "aggregate" : "window")} functions are not allowed in {clause}", call.At);
         if (call.Over is not null && (call.IsDistinct || call.Order.Length > 0))
             throw SqlException.NotSupported("DISTINCT or ORDER BY within a window function", call.At);
         if (call.IsWithinGroup != call.Name.StartsWith("percentile", StringComparison.Ordinal))
@@ -57,7 +62,9 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         return bound;
     }
 
-    /// <summary>Of count, sum, avg, min and max; null when there is none for the type.</summary>
+    /// <summary>
+    /// Returns the result type of count, sum, avg, min or max, or null if the aggregate does not support the type.
+    /// </summary>
     private static SqlType? ResultOf(string name, SqlType type) => (name, type.Family) switch
     {
         ("count", _) => SqlType.Int8,
@@ -84,9 +91,14 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         return new Typed(part(Enum.Parse<Summing>(name, ignoreCase: true), type), type);
     }
 
+    /// <summary>Binds an aggregate that can be pushed down to the shards. Returns null for any other.</summary>
     private Typed? Partly(Call call)
     {
-        if (call is not { Name: "count" or "sum" or "avg" or "min" or "max", Over: null, IsDistinct: false, Filter: null, Arguments: [] or [ColumnName] or [Literal { Kind: LiteralKind.Number }] })
+        if (call is not
+            {
+                Name: "count" or "sum" or "avg" or "min" or "max", Over: null, IsDistinct: false, Filter: null,
+                Arguments: [] or [ColumnName] or [Literal { Kind: LiteralKind.Number }]
+            })
             return null;
         Attribute? argument = call.Arguments is [ColumnName name] ? scope.FindHere(name) : null;
         if (call.Arguments is [ColumnName]
@@ -105,7 +117,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
                 scope.PartlyAggregates.Add(same);
             }
 
-            // The SQL that replaces the mark has the argument's collation, which enclosing expressions must see.
+            // The SQL that replaces the placeholder has the argument's collation, which enclosing expressions must see.
             return new Typed(same.Mark, argument?.Type ?? type).Collated;
         });
     }
@@ -131,7 +143,9 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             : $"{function}({Typed.CollatedList(values)}{order}){behind}";
         if (!IsAggregate(call.Name))
             return OfWindow(call, arguments, Of) ?? throw CallBinder.Missing(call, arguments);
-        arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup ? translation.Coerce(argument, SqlType.Float8, call.Name) : translation.Settled(argument))];
+        arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup
+            ? translation.Coerce(argument, SqlType.Float8, call.Name)
+            : translation.Settled(argument))];
         if (call.Name == "string_agg")
             arguments = [.. arguments.Select(translation.Unpadded)];
         Typed? bound = (call.Name, arguments) switch
@@ -140,10 +154,17 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             (_, [var value]) when ResultOf(call.Name, value.Type) is { } type =>
                 Combined(call.Name, value.Type, type, (part, result) =>
                     Of(FunctionOf(part, result, isWindow: call.Over is not null), value)),
-            ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) => new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
-            ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct ? new Typed(Of("group_concat", text, separator), SqlType.Text)
-                : Gathered("joined", SqlType.Text, static (items, given) => items.Any(static item => item is not null) ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null, Of("json_group_array", text), separator.Sql),
-            ("percentile_cont" or "percentile_disc", [var fraction]) when keys is [var key] && (call.Name == "percentile_cont") is var isContinuous && (key.Type.IsNumber || !isContinuous) =>
+            ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) =>
+                new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
+            ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct
+                ? new Typed(Of("group_concat", text, separator), SqlType.Text)
+                : Gathered("joined", SqlType.Text,
+                    static (items, given) => items.Any(static item => item is not null)
+                    ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null,
+                    Of("json_group_array", text), separator.Sql),
+            ("percentile_cont" or "percentile_disc", [var fraction]) when keys is [var key]
+                && (call.Name == "percentile_cont") is var isContinuous
+                && (key.Type.IsNumber || !isContinuous) =>
                 Gathered(call.Name, isContinuous ? SqlType.Float8 : key.Type,
                     (items, given) =>
                         given[1] is { } share ? Statistics.Percentile(items, Numbers.Real(share), isContinuous) : null,
@@ -168,7 +189,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         _ => null,
     };
 
-    /// <summary>PostgreSQL starts a new line before each row or array.</summary>
+    /// <summary>Returns the separator for json_agg. PostgreSQL starts a new line before each row or array.</summary>
     private string JsonSeparator(Call call, SqlType type) =>
         type.Family == Family.Array || (call.Arguments is [ColumnName name] && !scope.Has(name)) ? ", \n " : ", ";
 
@@ -183,9 +204,12 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             ("row_number" or "rank" or "dense_rank", 0) => new Typed(of(call.Name, []), SqlType.Int8),
             ("percent_rank" or "cume_dist", 0) => new Typed(of(call.Name, []), SqlType.Float8),
             ("ntile", 1) => new Typed(of(call.Name, [Place(0)]), SqlType.Int4),
-            ("first_value" or "last_value" or "lag" or "lead", 1) when translation.Settled(arguments[0]) is var value => new Typed(of(call.Name, [value]), value.Type),
+            ("first_value" or "last_value" or "lag" or "lead", 1) when translation.Settled(arguments[0]) is var value =>
+                new Typed(of(call.Name, [value]), value.Type),
             ("nth_value" or "lag" or "lead", 2) when translation.Settled(arguments[0]) is var value => new Typed(of(call.Name, [value, Place(1)]), value.Type),
-            ("lag" or "lead", 3) when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] => new Typed(of(call.Name, [value, Place(1), otherwise]), value.Type),
+            ("lag" or "lead", 3)
+                when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] =>
+                new Typed(of(call.Name, [value, Place(1), otherwise]), value.Type),
             _ => null,
         };
     }

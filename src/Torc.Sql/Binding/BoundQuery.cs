@@ -1,10 +1,14 @@
 namespace Torc.Sql.Binding;
 
-/// <summary>A whole query of SQLite, whose columns are c0, c1, …</summary>
-/// <param name="Columns">Their SQL says nothing.</param>
+/// <summary>A complete query in SQLite's SQL, whose result columns are named c0, c1, and so on.</summary>
+/// <param name="Columns">
+/// The names and types of the result columns. Their SQL text is not meaningful outside the query.
+/// </param>
 internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, Typed Value)> Columns)
 {
-    /// <summary>FOR UPDATE: behind its columns a row has the key that each of these read.</summary>
+    /// <summary>
+    /// The tables of a FOR UPDATE query. Each result row ends with one extra key column for each of them.
+    /// </summary>
     public IReadOnlyList<Tables.TableReader> Locked { get; init; } = [];
 
     /// <summary>For each column, the table column that it shows unchanged, if any. May be empty.</summary>
@@ -12,6 +16,9 @@ internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, Typed 
 
     public static string List(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, place) => $"{sql} AS c{place}"));
 
-    /// <summary>A column as a query around this one has it.</summary>
-    public Typed Column(int place) => new($"c{place}", Columns[place].Value.Type, Columns[place].Value.At) { Parameter = Columns[place].Value.Parameter };
+    /// <summary>Returns a reference to a result column, for use in an enclosing query.</summary>
+    public Typed Column(int place) => new($"c{place}", Columns[place].Value.Type, Columns[place].Value.At)
+    {
+        Parameter = Columns[place].Value.Parameter
+    };
 }

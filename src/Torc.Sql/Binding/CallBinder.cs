@@ -5,7 +5,7 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>Calls of functions that make a value of values, and of those that return rows.</summary>
+/// <summary>Translates calls of scalar and set-returning functions to SQLite's SQL.</summary>
 internal sealed class CallBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     private static readonly ILookup<string, Scalar> Scalars = NumberFunctions.All.Concat(TextFunctions.All)
@@ -15,16 +15,20 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
 
     public static IEnumerable<string> Names => Scalars.Select(static named => named.Key);
 
-    /// <summary>Its value depends on its arguments alone, for as long as a statement runs.</summary>
-    public static bool IsSteady(Call call) => call.Over is null && (call.Name is "coalesce" || (Scalars.Contains(call.Name) && Scalars[call.Name].All(static function => !function.IsVolatile && !function.ReturnsRows)));
+    /// <summary>
+    /// Whether the function is stable: within one statement, its result depends only on its arguments.
+    /// </summary>
+    public static bool IsSteady(Call call) => call.Over is null
+        && (call.Name is "coalesce" || (Scalars.Contains(call.Name)
+        && Scalars[call.Name].All(static function => !function.IsVolatile && !function.ReturnsRows)));
 
     public static bool ReturnsRows(Call call) => Scalars[call.Name].Any(static function => function.ReturnsRows);
 
     public static bool ReturnsPairs(Call call) => Scalars[call.Name].Any(static function => function.ReturnsPairs);
 
     /// <summary>
-    /// Calls the first of the functions with this name that convert the fewest arguments to another family of types,
-    /// or between json and jsonb. Returns null if none of them takes these arguments.
+    /// Resolves an overload, and binds the call. It picks the first overload that needs the fewest conversions between
+    /// type families or between json and jsonb. Returns null if no overload accepts the arguments.
     /// </summary>
     public static Typed? TryCall(Translation translation, string name, Typed[] arguments)
     {
@@ -71,7 +75,9 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         return new Typed(scope.Rows.ItemOf(value.Sql), value.Type.Element!);
     }
 
-    /// <summary>Of one that returns rows it is the array of them.</summary>
+    /// <summary>
+    /// Binds a call as a single value. For a set-returning function, that value is the array of its rows.
+    /// </summary>
     public Typed Plain(Call call)
     {
         Typed[] arguments = expressions.ArgumentsOf(call);
@@ -88,7 +94,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         };
     }
 
-    /// <summary>What a signature cannot say of a result.</summary>
+    /// <summary>Adjusts the result type in the cases that a function signature cannot express.</summary>
     private static SqlType Refined(string name, SqlType type, Typed[] arguments) => name switch
     {
         "timezone" => type.Oid == SqlType.Timestamp.Oid ? SqlType.TimestampTz : SqlType.Timestamp,
@@ -109,7 +115,9 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
             all.Select(static value => value.Sql));
     }
 
-    /// <summary>The result has the first argument's type, as the = operator between the two has converted it.</summary>
+    /// <summary>
+    /// Binds NULLIF. The result has the first argument's type, after the conversion that the = operator applies.
+    /// </summary>
     private Typed NullIf(Typed first, Typed second, int at)
     {
         Typed[] sides = new Operators(translation).Comparable("=", [first, second], at);

@@ -4,19 +4,25 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>A query that says how rows are to change.</summary>
-/// <param name="Columns">Whose values its rows have. In those of an UPDATE or a DELETE the whole key comes before them.</param>
-/// <param name="Target">That reads the rows which are changed.</param>
+/// <summary>A query that computes the rows that an INSERT, UPDATE or DELETE writes.</summary>
+/// <param name="Columns">
+/// The table columns whose new values each result row contains. For an UPDATE or a DELETE, the full Redis key precedes
+/// them.
+/// </param>
+/// <param name="Target">The reader of the rows that are modified.</param>
 internal sealed record BoundChange(string Sql, TableColumn[] Columns, TableReader? Target = null);
 
-/// <summary>INSERT, UPDATE and DELETE as queries. SQLite changes nothing itself.</summary>
+/// <summary>
+/// Translates INSERT, UPDATE and DELETE into SELECT queries, because SQLite only computes the changes and never writes
+/// data itself.
+/// </summary>
 internal sealed class ChangeBinder(Translation translation, Table table, Change change)
 {
     private readonly QueryBinder _queries = new(translation);
 
     private string Name => change.Target.Alias?.Name ?? change.Target.Table.Name;
 
-    /// <summary>The columns that a statement names, or else all that are shown.</summary>
+    /// <summary>Returns the columns that a statement lists, or else all visible columns.</summary>
     public static TableColumn[] ColumnsOf(Table table, IEnumerable<string>? names, int at)
     {
         TableColumn[] columns = [.. names?.Select(name => table.Find(name, at)) ?? table.Shown];
@@ -25,22 +31,32 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             : columns;
     }
 
-    /// <summary>Of the columns that are not given and have a default or need a value, in a row of their own.</summary>
+    /// <summary>Builds the select list for the omitted columns that have a default or are NOT NULL.</summary>
     public static BoundChange Defaults(Translation translation, Table table, TableColumn[] given)
     {
         TableColumn[] rest = [.. table.Columns.Except(given).Where(static column => column.Declaration is { Default: not null } or { IsNotNull: true })];
         return new BoundChange(string.Join(", ", rest.Select(column => DefaultOf(translation, column).Sql)), rest);
     }
 
-    /// <summary>Its mistakes are not in the text of the statement at hand.</summary>
+    /// <summary>
+    /// Binds a column's default. The result has no error position, because the expression is not part of the current
+    /// statement.
+    /// </summary>
     public static Typed DefaultOf(Translation translation, TableColumn column) =>
-        Assigned(translation, new ExpressionBinder(translation, new Scope(null) { Clause = "DEFAULT expressions" }).Bind(column.Declaration?.Default ?? new Literal(-1, LiteralKind.Null)), column) with { At = -1 };
+        Assigned(translation, new ExpressionBinder(translation, new Scope(null) { Clause = "DEFAULT expressions" })
+            .Bind(column.Declaration?.Default ?? new Literal(-1, LiteralKind.Null)), column) with
+        {
+            At = -1
+        };
 
     public BoundChange Insertion(Insert insert)
     {
         int at = insert.Target.At;
         TableColumn[] columns = insert.Rows is null ? [] : ColumnsOf(table, insert.Columns, at);
-        TableColumn ColumnAt(int place) => place < columns.Length ? columns[place] : throw new SqlException(SqlState.Syntax, "INSERT has more expressions than target columns", insert.Rows!.At);
+        TableColumn ColumnAt(int place) => place < columns.Length
+            ? columns[place]
+            : throw new SqlException(SqlState.Syntax,
+            "INSERT has more expressions than target columns", insert.Rows!.At);
         BoundQuery rows = _queries.With(insert.With, null, scope => insert.Rows switch
         {
             null => new BoundQuery("SELECT 1", []),
@@ -54,20 +70,24 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
         if (insert.Columns?.Length > given.Length)
             throw new SqlException(SqlState.Syntax, "INSERT has more target columns than expressions", at);
         BoundChange defaults = Defaults(translation, table, columns[..given.Length]);
-        return new BoundChange($"SELECT {string.Join(", ", given.Append(defaults.Sql).Append("0").Where(static sql => sql.Length > 0))} FROM ({rows.Sql})", [.. columns[..given.Length], .. defaults.Columns]);
+        return new BoundChange(
+            $"SELECT {string.Join(", ", given.Append(defaults.Sql).Append("0").Where(static sql => sql.Length > 0))} "
+            + $"FROM ({rows.Sql})",
+            [.. columns[..given.Length], .. defaults.Columns]);
     }
 
     public BoundChange Changing(Assignment[] assignments, Source? from, Expression? where) => Changing(assignments, from, where, null);
 
-    /// <summary>DO UPDATE, of rows that are there.</summary>
-    /// <param name="excluded">Is to be given the rows that were to be inserted.</param>
+    /// <summary>Binds the ON CONFLICT DO UPDATE action for the rows that already exist.</summary>
+    /// <param name="excluded">The reader that the caller fills with the rows proposed for insertion.</param>
     public BoundChange Upsert(OnConflict conflict, TableReader excluded)
     {
-        Expression same = new Binary(conflict.At, "=", new ColumnName(conflict.At, Name, table.Key.Name), new ColumnName(conflict.At, "excluded", table.Key.Name));
+        Expression same = new Binary(conflict.At, "=", new ColumnName(conflict.At, Name, table.Key.Name),
+            new ColumnName(conflict.At, "excluded", table.Key.Name));
         return Changing(conflict.Assignments!, null, conflict.Where is null ? same : new Logic(conflict.At, true, [same, conflict.Where]), excluded);
     }
 
-    /// <param name="changed">Is to be given the rows.</param>
+    /// <param name="changed">The reader that the caller fills with the modified rows.</param>
     public BoundQuery Returning(SelectItem[] items, TableReader changed) => _queries.With(change.With, null, scope =>
     {
         var select = new SelectBinder(translation, scope);
@@ -77,14 +97,23 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
 
     private static BoundQuery Bind(SelectBinder binder, Select select) => binder.Bind(select, new Query(select.At, select), (null, 0));
 
-    private static Expression OrDefault(Expression value, TableColumn column) => value is DefaultValue ? column.Declaration?.Default ?? new Literal(value.At, LiteralKind.Null) : value;
+    private static Expression OrDefault(Expression value, TableColumn column) =>
+        value is DefaultValue ? column.Declaration?.Default ?? new Literal(value.At, LiteralKind.Null) : value;
 
-    /// <summary>A text that is too long is refused when it is written, and not cut as by a cast.</summary>
+    /// <summary>
+    /// Converts a value for assignment to a column. Unlike a cast, it does not truncate text, so an overlong value is
+    /// rejected when it is written.
+    /// </summary>
     private static Typed Assigned(Translation translation, Typed value, TableColumn column) => Casts.IsAssignable(value.Type, column.Type)
         ? translation.Convert(value, (column.Type.Element ?? column.Type).Family == Family.Text
             ? column.Type.Bare
             : column.Type)
-        : throw new SqlException(SqlState.TypeMismatch, $"column {SqlException.Quote(column.Name)} is of type {column.Type.Title} but expression is of type {value.Type.Title}", value.At) { Hint = "You will need to rewrite or cast the expression." };
+        : throw new SqlException(SqlState.TypeMismatch,
+            $"column {SqlException.Quote(column.Name)} is of type {column.Type.Title} but expression is of type "
+            + $"{value.Type.Title}", value.At)
+        {
+            Hint = "You will need to rewrite or cast the expression."
+        };
 
     private BoundChange Changing(Assignment[] assignments, Source? from, Expression? where, TableReader? excluded)
     {
@@ -101,7 +130,8 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
                 select.Add(excluded, "excluded", at, areNamesQualified: true);
             select.Add("", () => new Typed(relation.SqlOf(Table.WholeKey), SqlType.Bytes));
             foreach ((Assignment assignment, TableColumn column) in assignments.Zip(columns))
-                select.Add("", () => select.Expressions.Within("UPDATE", () => Assigned(translation, select.Expressions.Bind(OrDefault(assignment.Value, column)), column)));
+                select.Add("", () => select.Expressions.Within("UPDATE", () =>
+                    Assigned(translation, select.Expressions.Bind(OrDefault(assignment.Value, column)), column)));
             return Bind(select, new Select(at, []) { From = from, Where = where });
         }).Sql, columns, target);
     }

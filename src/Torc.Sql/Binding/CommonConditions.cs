@@ -28,7 +28,7 @@ internal static class CommonConditions
         _ => [],
     };
 
-    /// <summary>Such an operand has the same value each time that it is evaluated for a row.</summary>
+    /// <summary>Whether an operand has the same value each time that it is evaluated for a row.</summary>
     private static bool IsSimple(Expression operand) => operand is ColumnName or Literal or Parameter;
 
     private static Binary Swapped(Binary equality) => equality with { Left = equality.Right, Right = equality.Left };

@@ -4,7 +4,7 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>Gives the expressions of one scope their types and their SQL.</summary>
+/// <summary>Type-checks the expressions of one scope, and translates them to SQLite's SQL.</summary>
 internal sealed class ExpressionBinder
 {
     private readonly Translation _translation;
@@ -19,7 +19,7 @@ internal sealed class ExpressionBinder
 
     public CallBinder Calls { get; }
 
-    /// <summary>As PostgreSQL names a column that has no AS.</summary>
+    /// <summary>Returns the name that PostgreSQL gives a result column without an alias.</summary>
     public static string NameOf(Expression expression) => OwnNameOf(expression) ?? expression switch
     {
         Cast cast => SqlType.Of(cast.Type with { IsArray = false }).Name,
@@ -28,9 +28,14 @@ internal sealed class ExpressionBinder
         _ => "?column?",
     };
 
-    /// <summary>A tree, since SQLite bounds the depth of an expression.</summary>
+    /// <summary>
+    /// Joins operands with an operator as a balanced tree, because SQLite limits the depth of an expression.
+    /// </summary>
     public static string Balanced(ReadOnlySpan<string> operands, string word) =>
-        operands.Length == 1 ? operands[0] : $"({Balanced(operands[..(operands.Length / 2)], word)} {word} {Balanced(operands[(operands.Length / 2)..], word)})";
+        operands.Length == 1
+            ? operands[0]
+            : $"({Balanced(operands[..(operands.Length / 2)], word)} {word} "
+                + $"{Balanced(operands[(operands.Length / 2)..], word)})";
 
     public Typed Bind(Expression expression)
     {
@@ -47,7 +52,8 @@ internal sealed class ExpressionBinder
     public Typed Settled(Expression expression) => _translation.Settled(Bind(expression));
 
     /// <summary>
-    /// The functions that convert a value to JSON also take the name of a table, which means its row.
+    /// Binds a call's arguments. The functions that convert a value to JSON also accept a table name, which stands for
+    /// its current row.
     /// </summary>
     public Typed[] ArgumentsOf(Call call) =>
         call.Name is "row_to_json" or "to_json" or "to_jsonb" or "json_agg" or "jsonb_agg"
@@ -58,7 +64,7 @@ internal sealed class ExpressionBinder
 
     public string Condition(Expression expression, string place) => _translation.Coerce(Bind(expression), SqlType.Boolean, place).Sql;
 
-    /// <summary>Within a clause that takes no aggregates.</summary>
+    /// <summary>Runs a binding step inside a clause that does not allow aggregates.</summary>
     public T Within<T>(string clause, Func<T> bind)
     {
         (string? before, _scope.Clause) = (_scope.Clause, clause);
@@ -67,12 +73,15 @@ internal sealed class ExpressionBinder
         return bound;
     }
 
-    /// <summary>SQLite takes a bare number there for the place of a column, and has nulls first.</summary>
+    /// <summary>
+    /// Formats an ORDER BY term. It always specifies the null order, because SQLite sorts nulls first by default.
+    /// </summary>
     public static string Ordered(string key, Ordering by) => $"{Key(key)}{(by.IsDescending ? " DESC" : "")} NULLS {(by.AreNullsFirst ? "FIRST" : "LAST")}";
 
+    /// <summary>Wraps an integer sort or group key, which SQLite would read as a column position.</summary>
     public static string Key(string sql) => long.TryParse(sql.Trim('(', ')'), out _) ? $"({sql} + 0)" : sql;
 
-    /// <summary>One that a cast or a CASE around it takes over.</summary>
+    /// <summary>Returns the column name that an enclosing cast or CASE inherits from an expression, or null.</summary>
     private static string? OwnNameOf(Expression? expression) => expression switch
     {
         ColumnName name => name.Column,
@@ -90,7 +99,9 @@ internal sealed class ExpressionBinder
     {
         Literal literal => Constant(literal),
         Parameter parameter => _translation.Parameter(parameter.Number, parameter.At),
-        ColumnName { Table: null, Column: "user" } name when !_scope.Has(name) => Calls.Bind(new Call(name.At, "current_user")), // not reserved: it is a common name of a prefix
+        // USER is not reserved here, because it is a common key prefix.
+        ColumnName { Table: null, Column: "user" } name when !_scope.Has(name) =>
+            Calls.Bind(new Call(name.At, "current_user")),
         ColumnName name => _scope.Use(name),
         Unary unary => _operators.Apply(unary.Operator, Bind(unary.Operand), unary.At),
         Binary { Left: RowOf left, Right: RowOf right } binary => Rows(binary, left, right),
@@ -110,13 +121,17 @@ internal sealed class ExpressionBinder
             "List the columns of the row instead."),
     };
 
-    /// <summary>The + keeps SQLite from reading a table once for each side of an OR.</summary>
+    /// <summary>
+    /// Joins conditions with AND or OR. The unary + keeps SQLite from scanning a table once for each branch of an OR.
+    /// </summary>
     private static Typed Logical(string[] operands, bool isAnd) => new(isAnd ? Balanced(operands, "AND") : $"(+{Balanced(operands, "OR")})", SqlType.Boolean);
 
     private Typed Constant(Literal literal)
     {
         if (literal.Kind != LiteralKind.Number)
-            return literal.Kind == LiteralKind.Truth ? _translation.Constant(literal.Text == "true" ? 1L : 0L, SqlType.Boolean) : _translation.Constant(literal.Kind == LiteralKind.Text ? literal.Text : null, SqlType.Unknown);
+            return literal.Kind == LiteralKind.Truth
+                ? _translation.Constant(literal.Text == "true" ? 1L : 0L, SqlType.Boolean)
+                : _translation.Constant(literal.Kind == LiteralKind.Text ? literal.Text : null, SqlType.Unknown);
         if (long.TryParse(literal.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long whole))
             return _translation.Constant(whole, whole == (int)whole ? SqlType.Int4 : SqlType.Int8);
         return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric);
@@ -160,7 +175,9 @@ internal sealed class ExpressionBinder
     private Typed Quantify(Quantified quantified)
     {
         Typed[] left = [.. (quantified.Left is RowOf row ? row.Items : [quantified.Left]).Select(Bind)];
-        (BoundQuery query, string? array) = quantified.Right is Subquery { Kind: SubqueryKind.Value } subquery ? (Query(subquery, left.Length), null) : ItemsOf(Bind(quantified.Right), left[0].Type);
+        (BoundQuery query, string? array) = quantified.Right is Subquery { Kind: SubqueryKind.Value } subquery
+            ? (Query(subquery, left.Length), null)
+            : ItemsOf(Bind(quantified.Right), left[0].Type);
         if (left.Length != query.Columns.Count || (left.Length > 1 && (quantified.Operator, quantified.IsAll) != ("=", false)))
             throw SqlException.NotSupported("comparing a row with ANY or ALL, other than with IN and a subquery,",
                 quantified.At);
@@ -175,7 +192,8 @@ internal sealed class ExpressionBinder
         {
             string test = _translation.Coerce(_operators.Apply(quantified.Operator, left[0], query.Column(0), quantified.At), SqlType.Boolean, "ANY").Sql;
             (string decides, int then) = quantified.IsAll ? ("NOT min(t)", 0) : ("max(t)", 1);
-            sql = $"(SELECT CASE WHEN {decides} THEN {then} WHEN count(*) > count(t) THEN NULL ELSE {1 - then} END FROM (SELECT {test} AS t FROM ({query.Sql})))";
+            sql = $"(SELECT CASE WHEN {decides} THEN {then} WHEN count(*) > count(t) THEN NULL ELSE {1 - then} END "
+                + $"FROM (SELECT {test} AS t FROM ({query.Sql})))";
         }
         return new Typed(array is null ? sql : $"(CASE WHEN {array} IS NOT NULL THEN {sql} END)", SqlType.Boolean);
     }
@@ -188,13 +206,15 @@ internal sealed class ExpressionBinder
                     .Array);
         if (array.Type.Element is not { } element)
             throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
-        return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]), array is { IsKnown: true, Value: not null } ? null : array.Sql);
+        return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]),
+            array is { IsKnown: true, Value: not null } ? null : array.Sql);
     }
 
     private BoundQuery Query(Subquery subquery, int? columns)
     {
         BoundQuery query = new QueryBinder(_translation).Bind(subquery.Query, _scope);
-        return query.Columns.Count == (columns ?? query.Columns.Count) ? query : throw new SqlException(SqlState.Syntax, $"subquery must return {columns} {(columns == 1 ? "column" : "columns")}", subquery.At);
+        return query.Columns.Count == (columns ?? query.Columns.Count) ? query : throw new SqlException(
+            SqlState.Syntax, $"subquery must return {columns} {(columns == 1 ? "column" : "columns")}", subquery.At);
     }
 
     private Typed Inner(Subquery subquery)
@@ -205,19 +225,27 @@ internal sealed class ExpressionBinder
         SqlType type = _translation.Settled(query.Column(0)).Type;
         if (subquery.Kind == SubqueryKind.Array)
             return new Typed($"(SELECT json_group_array(c0) FROM ({query.Sql}))", ArrayTypeOf(type, subquery.At));
-        string several = _translation.Call("several", static _ => throw new SqlException(SqlState.Cardinality, "more than one row returned by a subquery used as an expression"), "count(*)");
+        string several = _translation.Call("several", static _ => throw new SqlException(
+            SqlState.Cardinality, "more than one row returned by a subquery used as an expression"), "count(*)");
         return new Typed($"(SELECT CASE WHEN count(*) > 1 THEN {several} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
     }
 
-    public static SqlType ArrayTypeOf(SqlType element, int at) => element.Family is Family.Array or Family.Bytes ? throw SqlException.NotSupported($"an array of {element.Title}", at) : element.Array;
+    public static SqlType ArrayTypeOf(SqlType element, int at) => element.Family is Family.Array or Family.Bytes
+        ? throw SqlException.NotSupported($"an array of {element.Title}", at)
+        : element.Array;
 
     private Typed Choose(Case branches)
     {
         string[] conditions = branches.Operand is null ? ["", .. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))]
             : [.. _operators.Comparable("=", [Settled(branches.Operand), .. branches.Branches.Select(branch =>
                 Bind(branch.When))], branches.At).Select(static value => value.Collated)];
-        Typed[] results = _translation.Unify([Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)), .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
-        return new Typed($"(CASE {conditions[0]} {string.Concat(conditions.Skip(1).Zip(results[1..], static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)", results[0].Type);
+        Typed[] results = _translation.Unify(
+            [Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)),
+            .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
+        return new Typed(
+            $"(CASE {conditions[0]} {string.Concat(conditions.Skip(1).Zip(results[1..],
+                static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)",
+            results[0].Type);
     }
 
     private Typed Converted(Cast cast)
@@ -227,12 +255,16 @@ internal sealed class ExpressionBinder
             { Name: "float", Modifiers: [<= 24], IsArray: false } => SqlType.Float4,
             _ => SqlType.Of(cast.Type),
         };
-        Typed value = cast.Operand is ArrayOf array && type.Element is { } element ? Items([.. array.Items.Select(item => Converted(Bind(item), element, cast.At))], element) : Bind(cast.Operand);
+        Typed value = cast.Operand is ArrayOf array && type.Element is { } element
+            ? Items([.. array.Items.Select(item => Converted(Bind(item), element, cast.At))], element)
+            : Bind(cast.Operand);
         return Converted(value, type, cast.At);
     }
 
     private Typed Converted(Typed value, SqlType type, int at) =>
-        Casts.IsPossible(value.Type, type) ? _translation.Convert(value, type) : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.Title} to {type.Title}", at);
+        Casts.IsPossible(value.Type, type)
+            ? _translation.Convert(value, type)
+            : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.Title} to {type.Title}", at);
 
     private Typed Items(Typed[] items, SqlType? element = null)
     {
@@ -251,5 +283,8 @@ internal sealed class ExpressionBinder
         {
             Hint = "For JSON, use -> or ->>.",
         }
-        : new Typed(_translation.Call("item", static given => given is [string items, long place] ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(place - 1, -1)) : null, array.Sql, _translation.Coerce(index, SqlType.Int4, "a subscript").Sql), element);
+        : new Typed(_translation.Call("item",
+            static given => given is [string items, long place]
+            ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(place - 1, -1)) : null,
+            array.Sql, _translation.Coerce(index, SqlType.Int4, "a subscript").Sql), element);
 }

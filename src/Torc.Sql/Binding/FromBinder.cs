@@ -5,13 +5,18 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>Puts the items of FROM into a scope. Their SQL is written last, when it is known which columns are used.</summary>
+/// <summary>
+/// Adds the items of a FROM clause to a scope. Their SQL is generated lazily, once it is known which columns the query
+/// uses.
+/// </summary>
 internal sealed class FromBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
-    /// <summary>With one, SQLite wants the ids of rows.</summary>
+    /// <summary>
+    /// Makes SQLite materialize a subquery, so that its rows have the row IDs that a RIGHT or FULL JOIN needs.
+    /// </summary>
     private const string Stored = " LIMIT -1";
 
-    /// <summary>Joins it to what the scope has.</summary>
+    /// <summary>Adds a source to the scope's relations, and returns a function that generates its SQL.</summary>
     public Func<string> Add(Source source)
     {
         (Func<string> sql, List<Attribute> attributes) = Bind(source, isKept: false);
@@ -19,7 +24,7 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return sql;
     }
 
-    /// <summary>A table of the store, whose reader the caller has.</summary>
+    /// <summary>Adds a stored table for which the caller has already created a reader.</summary>
     public Func<string> Add(TableReader reader, string name, int at, bool areNamesQualified = false)
     {
         (Func<string> sql, List<Attribute> attributes) = Of(reader, new Alias(name), at, isKept: false);
@@ -27,7 +32,9 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return sql;
     }
 
-    /// <param name="isKept">It is the right side of a RIGHT or FULL JOIN, of which SQLite notes the rows that found a partner.</param>
+    /// <param name="isKept">
+    /// Whether the source is the right side of a RIGHT or FULL JOIN, whose matched rows SQLite has to track.
+    /// </param>
     private (Func<string>, List<Attribute>) Bind(Source source, bool isKept)
     {
         string alias = translation.NewName();
@@ -49,13 +56,18 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
                 return Of(catalog, named.Alias, alias, source.At, isKept);
             default:
                 var table = (NamedSource)source;
-                return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
+                return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)),
+                    table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
         }
     }
 
-    private IEnumerable<(string, SqlType, string)> ColumnsOf(BoundQuery query) => query.Columns.Select((column, place) => (column.Name, translation.Settled(query.Column(place)).Type, $"c{place}"));
+    private IEnumerable<(string, SqlType, string)> ColumnsOf(BoundQuery query) =>
+        query.Columns.Select((column, place) =>
+        (column.Name, translation.Settled(query.Column(place)).Type, $"c{place}"));
 
-    private Func<string> Lent(JoinedRows rows, string alias, bool isKept) => () => isKept ? $"(SELECT * FROM {translation.Lend(rows)}{Stored}) AS {alias}" : $"{translation.Lend(rows)} AS {alias}";
+    private Func<string> Lent(JoinedRows rows, string alias, bool isKept) => () => isKept
+        ? $"(SELECT * FROM {translation.Lend(rows)}{Stored}) AS {alias}"
+        : $"{translation.Lend(rows)} AS {alias}";
 
     private (Func<string>, List<Attribute>) Of(TableReader reader, Alias name, int at, bool isKept)
     {
@@ -68,7 +80,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
 
         string SqlOf(TableColumn column) => translation.ValueOf(column, relation.SqlOf(column));
 
-        // A query trusts a fixed format to mean numbers, but a change never rests on that guess.
+        // A query treats an undeclared column as numeric if its text has a fixed number format, but a statement that
+        // writes never relies on that guess.
         SqlType TypeOf(TableColumn column) =>
             column.IsGuessedFromText && (reader.IsForChange || !column.HasFixedFormat)
                 ? SqlType.GuessedNumeric
@@ -82,8 +95,10 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return (Lent(rows, alias, isKept), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
     }
 
-    private (Func<string>, List<Attribute>) Derived(string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>
-        (() => $"{sql} AS {alias}", Register(new Relation(name.Name, alias), name, at, columns.Select(column => new Attribute(column.Name, column.Type, () => $"({alias}.{column.Sql})"))));
+    private (Func<string>, List<Attribute>) Derived(
+        string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>
+        (() => $"{sql} AS {alias}", Register(new Relation(name.Name, alias), name, at,
+            columns.Select(column => new Attribute(column.Name, column.Type, () => $"({alias}.{column.Sql})"))));
 
     private (Func<string>, List<Attribute>) Called(FunctionSource function, string alias)
     {
@@ -92,10 +107,14 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         if (CallBinder.ReturnsPairs(function.Call))
             return Pairs(function, value, name, alias);
         bool hasRows = CallBinder.ReturnsRows(function.Call);
-        (string, SqlType, string) item = (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name, hasRows ? value.Type.Element! : value.Type, "value");
+        (string, SqlType, string) item =
+            (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name,
+            hasRows ? value.Type.Element! : value.Type, "value");
         (Func<string> sql, List<Attribute> attributes) = Derived(
-            $"json_each({(hasRows ? value.Sql : translation.Call("array", Arrays.Write, value.Sql))})", alias, name, function.IsNumbered ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
-        if (attributes[0].Name != name.Name && attributes.Count == 1) // the name of a function's table is its value, too
+            $"json_each({(hasRows ? value.Sql : translation.Call("array", Arrays.Write, value.Sql))})", alias, name,
+            function.IsNumbered ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
+        // A function's table alias also refers to its only column.
+        if (attributes[0].Name != name.Name && attributes.Count == 1)
             attributes.Add(attributes[0] with { Name = name.Name, IsHidden = true });
         return (sql, attributes);
     }
@@ -114,7 +133,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     {
         if (scope.Relations.Exists(other => other.Name == relation.Name))
             throw new SqlException(SqlState.DuplicateAlias, $"table name {SqlException.Quote(relation.Name)} specified more than once", at);
-        relation.Attributes.AddRange(attributes.Select((attribute, place) => name.Columns?.ElementAtOrDefault(place) is { } other ? attribute with { Name = other } : attribute));
+        relation.Attributes.AddRange(attributes.Select((attribute, place) =>
+            name.Columns?.ElementAtOrDefault(place) is { } other ? attribute with { Name = other } : attribute));
         if (name.Columns?.Length > relation.Attributes.Count(static attribute => !attribute.IsHidden))
             throw new SqlException(SqlState.BadReference,
                 $"table {SqlException.Quote(relation.Name)} has fewer columns than specified", at);
@@ -130,9 +150,11 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         (Func<string> right, List<Attribute> rights) = Bind(join.Right, isKept: join.Kind is "right" or "full");
         scope.Attributes = [.. lefts, .. rights];
 
-        // ON may leave out rows of a side that is not kept whole.
-        Relation[] narrowed = [.. scope.Relations.Where((_, place) => place >= first && (join.Kind == "inner" || join.Kind == (place < middle ? "right" : "left")))];
-        List<string> conditions = join.On is null ? [] : expressions.Within("JOIN conditions", () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", narrowed));
+        // ON conditions can be pushed down only to a side whose unmatched rows the join discards.
+        Relation[] narrowed = [.. scope.Relations.Where((_, place) =>
+            place >= first && (join.Kind == "inner" || join.Kind == (place < middle ? "right" : "left")))];
+        List<string> conditions = join.On is null ? [] : expressions.Within("JOIN conditions",
+            () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", narrowed));
         List<Attribute> attributes = Merged(join, lefts, rights, conditions);
         scope.Attributes = outside;
         for (int place = first; place < scope.Relations.Count; place++)
@@ -141,22 +163,29 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return (() => $"{left()} {join.Kind} JOIN {(join.Right is Join ? $"({right()})" : right())} ON {on}", attributes);
     }
 
-    /// <summary>The columns of a join. Those of USING come first, and once.</summary>
+    /// <summary>Returns the columns of a join. The USING columns come first, and appear only once.</summary>
     private List<Attribute> Merged(Join join, List<Attribute> lefts, List<Attribute> rights, List<string> conditions)
     {
-        string[] names = join.IsNatural ? [.. lefts.Where(static left => !left.IsHidden).Select(static left => left.Name).Intersect(rights.Where(static right => !right.IsHidden).Select(static right => right.Name))] : join.Using ?? [];
+        string[] names = join.IsNatural
+            ? [.. lefts.Where(static left => !left.IsHidden).Select(static left => left.Name)
+            .Intersect(rights.Where(static right => !right.IsHidden).Select(static right => right.Name))]
+            : join.Using ?? [];
         List<Attribute> merged = [];
         foreach (string name in names)
         {
             Attribute Side(List<Attribute> side) => new Scope(null) { Attributes = side }.FindHere(new ColumnName(join.At, null, name))
-                ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables", join.At);
+                ?? throw new SqlException(SqlState.NoColumn,
+                    $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables",
+                    join.At);
             (Attribute left, Attribute right) = (Side(lefts), Side(rights));
             Typed[] both = translation.Unify([new Typed(left.Sql(), left.Type, join.At), new Typed(right.Sql(), right.Type, join.At)], "JOIN/USING");
             conditions.Add(new Operators(translation)
                 .Apply("=", new Typed(left.Sql(), left.Type), new Typed(right.Sql(), right.Type), join.At).Sql);
             Attribute kept = join.Kind == "right" ? right : left;
             merged.Add(join.Kind != "full" && kept.Type.Oid == both[0].Type.Oid ? kept with { IsHidden = false }
-                : new Attribute(name, both[0].Type, () => join.Kind == "full" ? $"coalesce({both[0].Sql}, {both[1].Sql})" : both[join.Kind == "right" ? 1 : 0].Sql));
+                : new Attribute(name, both[0].Type, () => join.Kind == "full"
+                    ? $"coalesce({both[0].Sql}, {both[1].Sql})"
+                    : both[join.Kind == "right" ? 1 : 0].Sql));
         }
         return [.. merged, .. lefts.Concat(rights).Where(attribute => !names.Contains(attribute.Name))];
     }

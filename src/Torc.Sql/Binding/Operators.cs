@@ -4,7 +4,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>Operators by the types of their operands. Those that mean the same in SQLite are left to it.</summary>
+/// <summary>
+/// Resolves PostgreSQL operators by their operand types. It uses SQLite's own operator where the semantics match, and a
+/// custom function otherwise.
+/// </summary>
 internal sealed class Operators(Translation translation)
 {
     private const string Same = "is not distinct from";
@@ -80,7 +83,8 @@ internal sealed class Operators(Translation translation)
         SqlType real = isList && all.Length > 2 ? common : SqlType.Float8;
         return [.. all.Select(value => (value.Type.Family, common.Family) switch
         {
-            (Family.Integer, Family.Real) when value.Type.Size < 8 && real.Size == 8 => value, // exact as it is
+            // converts to a double exactly
+            (Family.Integer, Family.Real) when value.Type.Size < 8 && real.Size == 8 => value,
             (Family.Integer or Family.Numeric, Family.Real) => translation.Convert(value, real),
             (Family.Unknown, _) => translation.Convert(value, common.IsPadded ? SqlType.Text : common),
             (_, Family.Numeric or Family.Array) => translation.Convert(value, common),
@@ -96,7 +100,7 @@ internal sealed class Operators(Translation translation)
             Hint = "You might need to add explicit type casts.",
         };
 
-    /// <summary>An operand without a type gets one from the other.</summary>
+    /// <summary>Infers the type of an untyped operand from the other operand.</summary>
     private Typed Typing(string sign, Typed operand, SqlType other) =>
         operand.Type.Family != Family.Unknown ? operand : translation.Convert(operand, other.Family switch
         {
@@ -108,7 +112,9 @@ internal sealed class Operators(Translation translation)
             _ => other.Bare,
         });
 
-    /// <summary>Patterns see the trailing spaces of <c>char(n)</c>.</summary>
+    /// <summary>
+    /// Treats a <c>char(n)</c> as text without trimming it, because pattern matching sees its trailing spaces.
+    /// </summary>
     private static Typed Padded(Typed text) => text.Type.IsPadded ? text with { Type = SqlType.Text } : text;
 
     private Typed? Concatenated(Typed left, Typed right) =>

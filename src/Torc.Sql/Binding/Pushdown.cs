@@ -5,14 +5,19 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>What of a SELECT is done where the rows are: conditions that hold a column against constants, parts of aggregates, and the first rows of an order.</summary>
+/// <summary>
+/// Pushes parts of a SELECT down to the shards that store the rows: comparisons of a column with constants, partial
+/// aggregates, and ORDER BY with LIMIT. A cell is the encoded form of a value that the shards compare.
+/// </summary>
 internal sealed class Pushdown(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     private const long FirstRowsMax = 100_000;
     private const int ConditionsMax = 100, PaddedLengthMax = 64;
 
-    /// <summary>The SQL of what is left of a condition.</summary>
-    /// <param name="narrowed">The relations that lose a row for which it is not true.</param>
+    /// <summary>
+    /// Pushes down as much of a condition as possible, and returns the SQL of the remaining conjuncts.
+    /// </summary>
+    /// <param name="narrowed">The relations whose rows may be dropped if the condition is not true.</param>
     public List<string> Conditions(Expression condition, string place, IReadOnlyList<Relation> narrowed)
     {
         List<string> OfAll(IEnumerable<Expression> all) => [.. all.SelectMany(one => Conditions(one, "AND", narrowed))];
@@ -26,8 +31,8 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     }
 
     /// <summary>
-    /// Puts the SQL of aggregates in the place of their marks. Where all are over one table, that is grouped by its other columns that are used, before any join,
-    /// and the aggregates add up what it has summed.
+    /// Replaces the placeholders of aggregates with their SQL. If all aggregates are over one table, the shards group
+    /// that table by its other referenced columns before any join, and SQLite combines their partial results.
     /// </summary>
     public string Aggregate(string sql, bool mayGroup)
     {
@@ -52,8 +57,10 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         return sql;
     }
 
-    /// <summary>Of a SELECT whose rows are those of its one table.</summary>
-    /// <param name="keys">The SQL of what it is ordered by.</param>
+    /// <summary>
+    /// Pushes down ORDER BY and LIMIT, for a SELECT whose rows correspond to those of its only table.
+    /// </summary>
+    /// <param name="keys">The SQL of the sort keys.</param>
     public void Limit(IReadOnlyList<string> keys, Ordering[] order, long rows)
     {
         if (scope.Relations is not [{ Reader: { } reader } relation] || rows > FirstRowsMax)
@@ -91,7 +98,8 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     {
         Relation[] summed = [.. scope.PartlyAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
         Relation[] fit = [.. (summed.Length == 0 ? scope.Relations : summed.Length == 1 ? [summed[0]] : [])
-            .Where(static relation => relation is { IsOptional: false, Reader: { Documents: null } reader } && !reader.Shown.Any(static column => column.IsKey))];
+            .Where(static relation => relation is { IsOptional: false, Reader: { Documents: null } reader }
+                && !reader.Shown.Any(static column => column.IsKey))];
         return scope.HasOtherAggregates || fit.Length == 0 ? null : fit.Length == 1 ? fit[0] : fit.MaxBy(static relation => relation.Reader!.Rows);
     }
 
@@ -110,14 +118,19 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             _ => ((Expression?)condition, (Comparison?)Comparison.In, (Expression[])[new Literal(condition.At, LiteralKind.Truth, "true")], false),
         };
         if (operand is not ColumnName name || comparison is null || !constants.All(IsConstant)
-            || scope.FindHere(name) is not { Relation: { IsOptional: false, Reader.Conditions.Count: < ConditionsMax } relation, Column: { Type.Family: not (Family.Json or Family.Array) } column }
+            || scope.FindHere(name) is not
+            {
+                Relation: { IsOptional: false, Reader.Conditions.Count: < ConditionsMax } relation,
+                Column: { Type.Family: not (Family.Json or Family.Array) } column
+            }
             || !narrowed.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { } values
             || CellsOf(column, comparison.Value,
                 values.OfType<object>()) is not { Count: <= RowFilter.ValuesMax } cells)
         {
             return false;
         }
-        // The shards compare only the numbers, so SQLite has to see the equal rows to compare their spelling.
+        // The shards compare only numeric values, so SQLite must recheck the matches for a different spelling, such as
+        // 1.1 and 1.10.
         bool comparesSpelling = scope.FindHere(name)!.Type.MayBeText && comparison is Comparison.In or Comparison.NotIn
             && constants.Any(constant => Operators.IsSpelled(expressions.Bind(constant).Type));
         if (comparesSpelling && comparison == Comparison.NotIn)
@@ -140,7 +153,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             if (type is { IsPadded: true, Length: > 0 and <= PaddedLengthMax }
                 && comparison is Comparison.In or Comparison.NotIn)
             {
-                if (value is string and [.., ' ']) // a text with trailing spaces equals no char(n)
+                if (value is string and [.., ' ']) // text with trailing spaces never equals a char(n)
                     continue;
 
                 // Redis clients and earlier releases store the value with any number of trailing spaces.
@@ -179,7 +192,10 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             : bits < 52 ? (object)((long)floor.Units + 0.5) : null;
     }
 
-    /// <summary>Returns null if the condition must be bound as usual, which also reports a type mismatch.</summary>
+    /// <summary>
+    /// Evaluates the constants of a comparison. Returns null if the condition must be bound without pushdown, which
+    /// also reports any type mismatch.
+    /// </summary>
     private object?[]? ValuesOf(SqlType type, Expression[] constants, bool isArray)
     {
         Typed[] bound = [.. constants.Select(expressions.Bind)];

@@ -3,22 +3,31 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>A query: its WITH, the operations on sets in it, VALUES, and its order and bounds.</summary>
+/// <summary>
+/// Translates a query to SQLite's SQL: its WITH clause, set operations, VALUES, ORDER BY, LIMIT and OFFSET.
+/// </summary>
 internal sealed class QueryBinder(Translation translation)
 {
-    public static string OrderBy(IEnumerable<string> keys, Ordering[] order) => order.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(order, ExpressionBinder.Ordered));
+    public static string OrderBy(IEnumerable<string> keys, Ordering[] order) =>
+        order.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(order, ExpressionBinder.Ordered));
 
     public static string Limit((long? Limit, long Offset) bounds) => bounds == (null, 0) ? "" : $" LIMIT {bounds.Limit ?? -1} OFFSET {bounds.Offset}";
 
-    /// <summary>The column of a result that a key names by its number or its name; null when it is neither.</summary>
+    /// <summary>
+    /// Returns the index of the result column that a key refers to by position or name, or null for any other
+    /// expression.
+    /// </summary>
     public static int? PlaceOf(Expression key, IEnumerable<string> names, string clause)
     {
         if (key is Literal { Kind: LiteralKind.Number } literal)
-            return int.TryParse(literal.Text, out int number) && number >= 1 && number <= names.Count() ? number - 1 : throw new SqlException(SqlState.BadReference, $"{clause} position {literal.Text} is not in select list", key.At);
+            return int.TryParse(literal.Text, out int number) && number >= 1 && number <= names.Count()
+                ? number - 1
+                : throw new SqlException(SqlState.BadReference,
+                $"{clause} position {literal.Text} is not in select list", key.At);
         return key is ColumnName { Table: null } name && names.ToList().IndexOf(name.Column) is >= 0 and int place ? place : null;
     }
 
-    /// <param name="mayLock">It is all of a statement.</param>
+    /// <param name="mayLock">Whether FOR UPDATE is allowed, which is true only for a top-level query.</param>
     public BoundQuery Bind(Query query, Scope? outer, bool mayLock = false) => With(query.With, outer, scope =>
     {
         if (query.Locks && !(mayLock && query.Body is Select))
@@ -38,7 +47,7 @@ internal sealed class QueryBinder(Translation translation)
         return body with { Sql = $"SELECT * FROM ({body.Sql}){OrderBy(keys, query.Order)}{Limit(bounds)}" };
     });
 
-    /// <summary>Binds something that sees these tables.</summary>
+    /// <summary>Binds a query body with these common table expressions in scope.</summary>
     public BoundQuery With(CommonTable[] tables, Scope? outer, Func<Scope?, BoundQuery> bind)
     {
         if (tables.Length == 0)
@@ -49,7 +58,7 @@ internal sealed class QueryBinder(Translation translation)
         return body with { Sql = $"WITH {string.Join(", ", definitions)} SELECT * FROM ({body.Sql})" };
     }
 
-    /// <param name="unify">Gives the values of a column, with its place, one type.</param>
+    /// <param name="unify">Converts the values of the column with the given index to a common type.</param>
     public BoundQuery Values(Expression[][] rows, Scope? outer, Func<Typed[], int, Typed[]> unify)
     {
         if (Array.Find(rows, row => row.Length != rows[0].Length) is { } other)
@@ -68,24 +77,38 @@ internal sealed class QueryBinder(Translation translation)
     {
         if (bound is null)
             return null;
-        long? value = (long?)translation.Evaluate(translation.Coerce(new ExpressionBinder(translation, new Scope(null) { Clause = clause }).Bind(bound), SqlType.Int8, clause));
+        long? value = (long?)translation.Evaluate(translation.Coerce(
+            new ExpressionBinder(translation, new Scope(null) { Clause = clause }).Bind(bound), SqlType.Int8, clause));
         return value < 0 ? throw new SqlException(clause == "LIMIT" ? SqlState.BadLimit : "2201X", $"{clause} must not be negative", bound.At) : value;
     }
 
-    /// <summary>SQLite wants the step that recurses to be a plain SELECT behind UNION.</summary>
+    /// <summary>
+    /// Binds one common table expression. SQLite requires the recursive term to be a plain SELECT directly after UNION.
+    /// </summary>
     private string Define(CommonTable table, Scope scope)
     {
         if (scope.CommonTables.ContainsKey(table.Name))
             throw new SqlException(SqlState.DuplicateAlias, $"WITH query name {SqlException.Quote(table.Name)} specified more than once", table.At);
         string alias = translation.NewName();
-        SetOperation? union = table is { MayRecurse: true, Query: { Body: SetOperation { Operator: "union" } operation, Order: [], Limit: null, Offset: null, With: [] } } ? operation : null;
+        SetOperation? union = table is
+        {
+            MayRecurse: true,
+            Query:
+            {
+                Body: SetOperation { Operator: "union" } operation, Order: [], Limit: null, Offset: null, With: []
+            }
+        } ? operation : null;
         (long work, BoundQuery first) = (translation.Work, translation.Once(() => Bind(union?.Left ?? table.Query, scope)));
         if (table.Columns?.Length > first.Columns.Count)
             throw new SqlException(SqlState.BadReference,
                 $"WITH query {SqlException.Quote(table.Name)} has fewer columns than specified", table.At);
         Typed Kept(Typed column) =>
             union is null ? column : column with { Type = translation.Settled(column).Type.Bare };
-        scope.CommonTables[table.Name] = new BoundTable(alias, first with { Columns = [.. first.Columns.Select((column, place) => (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))] }, translation.Work - work);
+        scope.CommonTables[table.Name] = new BoundTable(alias, first with
+        {
+            Columns = [.. first.Columns.Select((column, place) =>
+                (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))]
+        }, translation.Work - work);
         if (union is null)
             return $"{alias} AS ({first.Sql})";
         BoundQuery next = Bind(union.Right, scope);
@@ -93,7 +116,12 @@ internal sealed class QueryBinder(Translation translation)
         foreach ((SqlType wanted, Typed step) in first.Columns.Zip(next.Columns, (own, other) => (Kept(own.Value).Type, other.Value)))
         {
             if (step is not { IsKnown: true, Value: null } && step.Type.Family != wanted.Family && !Casts.IsFree(step.Type, wanted))
-                throw new SqlException(SqlState.TypeMismatch, $"recursive query {SqlException.Quote(table.Name)} has type {wanted.Title} in its first term, and {step.Type.Title} in the second", step.At) { Hint = "Cast one of them." };
+                throw new SqlException(SqlState.TypeMismatch,
+                    $"recursive query {SqlException.Quote(table.Name)} has type {wanted.Title} in its first term, and "
+                    + $"{step.Type.Title} in the second", step.At)
+                {
+                    Hint = "Cast one of them."
+                };
         }
         return $"{alias} AS (SELECT * FROM ({first.Sql}) UNION {(union.IsAll ? "ALL " : "")}{next.Sql})";
     }
@@ -101,14 +129,20 @@ internal sealed class QueryBinder(Translation translation)
     private static void RequireSameWidth(SetOperation operation, BoundQuery left, BoundQuery right)
     {
         if (left.Columns.Count != right.Columns.Count)
-            throw new SqlException(SqlState.Syntax, $"each {operation.Operator.ToUpperInvariant()} query must have the same number of columns", operation.Right.At);
+            throw new SqlException(SqlState.Syntax,
+                $"each {operation.Operator.ToUpperInvariant()} query must have the same number of columns",
+                operation.Right.At);
     }
 
-    /// <summary>SQLite has no INTERSECT ALL or EXCEPT ALL: equal rows are told apart by their number.</summary>
+    /// <summary>
+    /// Binds a set operation. SQLite has no INTERSECT ALL or EXCEPT ALL, so these number the duplicates of each row to
+    /// make them distinct.
+    /// </summary>
     private BoundQuery Combined(SetOperation operation, BoundQuery left, BoundQuery right)
     {
         RequireSameWidth(operation, left, right);
-        Typed[][] pairs = [.. left.Columns.Select((_, place) => translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
+        Typed[][] pairs = [.. left.Columns.Select((_, place) =>
+            translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
         string names = string.Join(", ", pairs.Select(static (_, place) => $"c{place}"));
         bool isNumbered = operation.IsAll && operation.Operator != "union";
         string Column(Typed value) => (operation.IsAll && !isNumbered ? value : value.AsKey).Collated;
@@ -118,6 +152,8 @@ internal sealed class QueryBinder(Translation translation)
             ? $"SELECT *, row_number() OVER (PARTITION BY {names}) FROM ({sql})"
             : sql;
         string combined = $"{Side(left, 0)} {operation.Operator}{(operation.IsAll && !isNumbered ? " ALL" : "")} {Side(right, 1)}";
-        return new BoundQuery(isNumbered ? $"SELECT {names} FROM ({combined})" : combined, [.. left.Columns.Zip(pairs, static (column, pair) => (column.Name, new Typed("", pair[0].Type, pair[0].At)))]);
+        return new BoundQuery(isNumbered ? $"SELECT {names} FROM ({combined})" : combined,
+            [.. left.Columns.Zip(pairs, static (column, pair) =>
+            (column.Name, new Typed("", pair[0].Type, pair[0].At)))]);
     }
 }

@@ -13,13 +13,15 @@ internal sealed class RowValues
 {
     private readonly List<string> _sources = [];
 
-    /// <summary>Must be joined with CROSS JOIN, which keeps SQLite from moving them to an outer loop.</summary>
+    /// <summary>
+    /// The one-row tables. They must be joined with CROSS JOIN, which keeps SQLite from moving them to an outer loop.
+    /// </summary>
     public IReadOnlyList<string> Sources => _sources;
 
     /// <summary>Returns an expression that reads the row's value.</summary>
     public Typed Add(Translation translation, Typed value)
     {
-        // JSON would round doubles and refuse bytes, so the value travels as an encoded cell.
+        // JSON would round doubles and reject bytes, so pass the value's binary encoding (a cell) in hexadecimal.
         string alias = translation.NewName();
         string encoded = translation.Call("encode cell", static given =>
             $"\"{Convert.ToHexString(Casts.CellOf(given[0]).Encode())}\"", value.Sql);

@@ -5,13 +5,15 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>A column that a name can mean.</summary>
-/// <param name="Sql">To call it is to use the column.</param>
+/// <summary>A column to which a name in a query can resolve.</summary>
+/// <param name="Sql">Returns the column's SQL, and marks the column as used.</param>
 internal sealed record Attribute(string Name, SqlType Type, Func<string> Sql)
 {
     public bool IsHidden { get; init; }
 
-    /// <summary>Both are null unless it is a column of a table of the store.</summary>
+    /// <summary>
+    /// The column's relation. This and <see cref="Column"/> are null unless it belongs to a stored table.
+    /// </summary>
     public Relation? Relation { get; init; }
 
     public TableColumn? Column { get; init; }
@@ -29,39 +31,43 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
 
     public List<Attribute> Attributes { get; } = [];
 
-    /// <summary>An outer join may put nulls in the place of its row.</summary>
+    /// <summary>Whether the relation is on the nullable side of an outer join.</summary>
     public bool IsOptional { get; set; }
 
     public string SqlOf(TableColumn column) => $"{alias}.c{reader!.Show(column)}";
 }
 
-/// <summary>An aggregate of which the shards could do a part. Until that is decided its SQL is a mark.</summary>
-/// <param name="Argument">Null: count(*).</param>
+/// <summary>
+/// An aggregate that the shards may compute partially. Its SQL is a placeholder until the pushdown has been decided.
+/// </summary>
+/// <param name="Argument">The aggregated column, or null for count(*).</param>
 internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument, SqlType Result);
 
-/// <summary>A table of WITH.</summary>
+/// <summary>A bound common table expression (WITH query).</summary>
 /// <param name="Alias">Its name in SQLite's SQL.</param>
-/// <param name="Work">Of binding it, with the tables that it uses.</param>
+/// <param name="Work">
+/// The cost of binding it and the tables that it uses, which is charged again for each reference.
+/// </param>
 internal sealed record BoundTable(string Alias, BoundQuery Query, long Work);
 
-/// <summary>What names mean within one SELECT, and what binding its expressions has found.</summary>
+/// <summary>The name resolution scope of one SELECT, and the state collected while its expressions are bound.</summary>
 internal sealed class Scope(Scope? outer)
 {
     public Scope? Outer => outer;
 
     public List<Relation> Relations { get; } = [];
 
-    /// <summary>What a name without a table can mean, in the order of *.</summary>
+    /// <summary>The columns to which an unqualified name can resolve, in the order of SELECT *.</summary>
     public List<Attribute> Attributes { get; set; } = [];
 
     public Dictionary<string, BoundTable> CommonTables { get; } = [];
 
     public (string Name, Window Window)[] Windows { get; set; } = [];
 
-    /// <summary>The clause that is being bound, if it takes neither aggregates nor windows.</summary>
+    /// <summary>The clause that is being bound, if it allows neither aggregates nor window functions.</summary>
     public string? Clause { get; set; }
 
-    /// <summary>The SQL of what GROUP BY names.</summary>
+    /// <summary>The SQL of the GROUP BY keys.</summary>
     public HashSet<string> Grouped { get; } = [];
 
     /// <summary>For the SQL of each volatile key of GROUP BY, the SQL that reads its value.</summary>
@@ -69,7 +75,7 @@ internal sealed class Scope(Scope? outer)
 
     public RowValues RowValues { get; } = new();
 
-    /// <summary>Columns that were used outside of aggregates and of what is grouped by.</summary>
+    /// <summary>The columns that are referenced outside both aggregates and GROUP BY keys.</summary>
     public List<(Attribute Attribute, int At)> Loose { get; } = [];
 
     public List<PartlyAggregate> PartlyAggregates { get; } = [];
@@ -88,7 +94,7 @@ internal sealed class Scope(Scope? outer)
     public Relation FindRelation(string name, int at) => Relations.Find(relation => relation.Name == name) ?? outer?.FindRelation(name, at)
         ?? throw new SqlException(SqlState.NoTable, $"missing FROM-clause entry for table {SqlException.Quote(name)}", at);
 
-    /// <summary>In this scope alone.</summary>
+    /// <summary>Resolves a column name in this scope only, ignoring outer scopes.</summary>
     public Attribute? FindHere(ColumnName name)
     {
         List<Attribute>? among = name.Table is null ? Attributes : Relations.Find(relation => relation.Name == name.Table)?.Attributes;

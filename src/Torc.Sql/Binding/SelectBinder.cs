@@ -3,10 +3,10 @@ using Torc.Sql.Tables;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>One SELECT, with the ORDER BY and LIMIT of its query.</summary>
+/// <summary>Translates one SELECT to SQLite's SQL, together with the ORDER BY and LIMIT of its query.</summary>
 internal sealed class SelectBinder
 {
-    /// <summary>SQLite's limit, less what is added for an order.</summary>
+    /// <summary>Below SQLite's column limit, to leave room for the columns that are added for sorting.</summary>
     private const int ColumnsMax = 1_600;
 
     private readonly Translation _translation;
@@ -26,14 +26,14 @@ internal sealed class SelectBinder
 
     public ExpressionBinder Expressions { get; }
 
-    /// <summary>A change names its table so, in front of those of FROM.</summary>
+    /// <summary>Adds the target table of a data-modifying statement, before the tables of FROM.</summary>
     public Relation Add(TableReader reader, string name, int at, bool areNamesQualified = false)
     {
         _from.Add(new FromBinder(_translation, Scope, Expressions).Add(reader, name, at, areNamesQualified));
         return Scope.Relations[^1];
     }
 
-    /// <summary>A column in front of those of the select list.</summary>
+    /// <summary>Adds a result column before those of the select list.</summary>
     public void Add(string name, Func<Typed> bind) => _items.Add((name, bind));
 
     public BoundQuery Bind(Select select, Query query, (long? Limit, long Offset) bounds)
@@ -58,7 +58,8 @@ internal sealed class SelectBinder
         Typed[] order = [.. query.Order.Select(by => OutputKey(by.Key, items))];
         string[] keys = [.. order.Select(static key => key.Collated)];
         string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).AsKey.Collated)];
-        bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null, isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
+        bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null,
+            isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
         Check(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
         TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
         string[] columns =
@@ -74,7 +75,8 @@ internal sealed class SelectBinder
         string tail = (groups.Length == 0 ? "" : $" GROUP BY {grouping}")
             + (having is null ? "" : $" HAVING {having}")
             + (distinct.Length == 0 ? QueryBinder.OrderBy(keys, query.Order) : "");
-        if (isAggregate && groups.Length == 0 && !Scope.HasAggregates) // SQLite knows an aggregate only by its functions
+        // SQLite treats a query as an aggregate only if it calls an aggregate function.
+        if (isAggregate && groups.Length == 0 && !Scope.HasAggregates)
             head += ", count(*)";
         if (!isAggregate && isSteady && !Scope.HasWindows && !select.IsDistinct && distinct.Length == 0 && _conditions.Count == 0 && bounds.Limit is long limit)
             _pushdown.Limit([.. order.Select(static key => key.Sql)], query.Order,
@@ -95,7 +97,10 @@ internal sealed class SelectBinder
         };
     }
 
-    /// <summary>DISTINCT ON. The keys are names of the query's columns, of which only the first are shown.</summary>
+    /// <summary>
+    /// Implements DISTINCT ON. The keys are names of the inner query's columns, of which only the first
+    /// <paramref name="shown"/> are returned.
+    /// </summary>
     private static string FirstOfEach(
         string sql, int shown, IEnumerable<string> distinct, IEnumerable<string> keys, Ordering[] order)
     {
@@ -159,17 +164,22 @@ internal sealed class SelectBinder
         return bound;
     }
 
-    /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
+    /// <summary>
+    /// Returns the select list index of a GROUP BY key, or null. Input columns take precedence over output names.
+    /// </summary>
     private int? PlaceOfGroupKey(Expression key) => key is ColumnName name && Scope.FindHere(name) is not null
         ? null
         : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY");
 
-    /// <summary>Here it is the other way round.</summary>
+    /// <summary>
+    /// Binds a key of ORDER BY or DISTINCT ON, where output names take precedence over input columns.
+    /// </summary>
     private Typed OutputKey(Expression key, Typed[] items)
     {
         if (QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int place)
             return Expressions.Settled(key);
-        if (key is ColumnName name && items.Where((item, other) => _items[other].Name == name.Column && (item.Sql, item.Type) != (items[place].Sql, items[place].Type)).Any())
+        if (key is ColumnName name && items.Where((item, other) =>
+            _items[other].Name == name.Column && (item.Sql, item.Type) != (items[place].Sql, items[place].Type)).Any())
             throw new SqlException(SqlState.Ambiguous, $"ORDER BY {SqlException.Quote(name.Column)} is ambiguous", key.At);
         return items[place];
     }
@@ -183,10 +193,12 @@ internal sealed class SelectBinder
                 "Move the function to the FROM clause.");
         foreach ((Attribute attribute, int at) in isAggregate ? Scope.Loose : [])
         {
-            // The other columns of a row follow from its key.
+            // Grouping by a table's primary key makes its other columns functionally dependent, and thus allowed.
             if (attribute.Relation is not { Reader: { } reader } relation || !reader.Shown.Contains(reader.Table.Key)
                 || !Scope.Grouped.Contains(_translation.ValueOf(reader.Table.Key, relation.SqlOf(reader.Table.Key))))
-                throw new SqlException(SqlState.Grouping, $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an aggregate function", at);
+                throw new SqlException(SqlState.Grouping,
+                    $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an "
+                    + "aggregate function", at);
         }
     }
 

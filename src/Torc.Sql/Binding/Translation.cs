@@ -1,5 +1,7 @@
-// One statement on its way into SQLite's SQL. No text and no name of the user's is ever part of that: a text is written as its bytes in hexadecimal, and all names are made here.
-// A statement is bound again each time that it runs, with the values of its parameters as constants.
+// The state of translating one statement into SQLite's SQL. The result never contains user-supplied text or
+// identifiers: strings are written as hexadecimal bytes, and all names are generated here.
+//
+// A statement is bound again each time it runs, with its parameter values as constants.
 
 using System.Globalization;
 using System.Text;
@@ -11,32 +13,40 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>What binding needs of its session.</summary>
+/// <summary>The session services that binding needs.</summary>
 internal interface IBindingSession : ISessionFacts
 {
     Database Database { get; }
 
-    /// <exception cref="SqlException">There is none.</exception>
+    /// <exception cref="SqlException">The table does not exist.</exception>
     Table FindSource(Syntax.TableName name);
 
     TableReader NewReader(Table table);
 }
 
-/// <param name="parameters">Their types, as far as they are known. Binding adds to them.</param>
-/// <param name="values">Null: it is only to be described, and nothing is read.</param>
+/// <param name="parameters">The parameter types that are known so far. Binding adds those that it infers.</param>
+/// <param name="values">
+/// The parameter values, or null if the statement is only being described and reads no data.
+/// </param>
 internal sealed class Translation(IBindingSession session, List<SqlType?> parameters, object?[]? values) : IDisposable
 {
     /// <summary>Keeps SQLite from merging a query into the one around it, which would repeat its calls.</summary>
     public const string NoFlattening = " LIMIT -1 OFFSET 0";
 
-    /// <summary>BETWEEN and names in GROUP BY bind an operand more than once, and SQLite copies a table of WITH for each use. That multiplies where they are nested.</summary>
+    /// <summary>
+    /// The complexity limit. BETWEEN and aliases in GROUP BY bind an operand more than once, and SQLite copies a WITH
+    /// query for each use, so nesting them grows the SQL exponentially.
+    /// </summary>
     private const long WorkMax = 100_000_000;
 
     private const int WorkOfNode = 100;
 
     private readonly List<VirtualTable> _lent = [];
 
-    /// <summary>For the SQL of each <c>char(n)</c> key, its cell, which a join needs to look rows up by key.</summary>
+    /// <summary>
+    /// Maps the SQL of each <c>char(n)</c> key to that of its raw stored value, which a join needs to look rows up by
+    /// key.
+    /// </summary>
     private readonly Dictionary<string, string> _unpaddedKeys = [];
 
     private int _names;
@@ -46,10 +56,10 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     public bool IsDescribing => values is null;
 
-    /// <summary>The tables that it reads, in the order in which it names them.</summary>
+    /// <summary>The tables that the statement reads, in order of appearance.</summary>
     public List<(string Alias, TableReader Reader, JoinedRows Rows)> Readers { get; } = [];
 
-    /// <summary>Calls so far of functions whose result changes from call to call.</summary>
+    /// <summary>The number of calls of volatile functions, such as random(), bound so far.</summary>
     public int VolatileCalls { get; private set; }
 
     public bool ReadsCatalog => _sources > Readers.Count;
@@ -60,7 +70,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     public string NewName() => $"r{_names++}";
 
-    /// <summary>About the letters of SQL that were written.</summary>
+    /// <summary>The cost of the translation so far: roughly the number of characters of SQL generated.</summary>
     public long Work { get; private set; }
 
     public void Count(long work, int at)
@@ -73,7 +83,10 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
             };
     }
 
-    /// <summary>SQLite would put the expressions of a subquery in each place where their columns are used. An OFFSET keeps it from that, so that random() has one value for a row.</summary>
+    /// <summary>
+    /// Binds a subquery so that its volatile calls are evaluated once per row. SQLite would otherwise inline its
+    /// expressions wherever their columns are used. An OFFSET prevents that.
+    /// </summary>
     public BoundQuery Once(Func<BoundQuery> bind)
     {
         (int before, BoundQuery query) = (VolatileCalls, bind());
@@ -86,7 +99,9 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         return new JoinedRows(source, session.Budget, () => _sources == 1);
     }
 
-    /// <summary>The name of a table that shows the rows. Their width has to be settled.</summary>
+    /// <summary>
+    /// Exposes the rows as a SQLite virtual table, and returns its name. Their set of columns must be final.
+    /// </summary>
     public string Lend(JoinedRows rows)
     {
         if (IsDescribing)
@@ -101,12 +116,16 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     public Typed Parameter(int number, int at)
     {
         if (!IsDescribing)
-            return number <= values!.Length ? Constant(values[number - 1], parameters[number - 1]!, at) : throw new SqlException(SqlState.NoParameter, $"there is no parameter ${number}", at);
+            return number <= values!.Length
+                ? Constant(values[number - 1], parameters[number - 1]!, at)
+                : throw new SqlException(SqlState.NoParameter, $"there is no parameter ${number}", at);
         parameters.AddRange(Enumerable.Repeat<SqlType?>(null, Math.Max(number - parameters.Count, 0)));
         return new Typed($"?{number}", parameters[number - 1] ?? SqlType.Unknown, at) { Parameter = parameters[number - 1] is null ? number : 0 };
     }
 
-    /// <summary>A double goes by its bits: SQLite does not read every decimal to the last one.</summary>
+    /// <summary>
+    /// Builds a literal. A double is passed as its bit pattern, because SQLite does not parse every decimal exactly.
+    /// </summary>
     public Typed Constant(object? value, SqlType type, int at = -1) => new(
         value switch
         {
@@ -120,18 +139,23 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         at)
     { IsKnown = true, Value = value };
 
-    /// <summary>Of an expression that names no column.</summary>
+    /// <summary>Evaluates an expression that references no column.</summary>
     public object? Evaluate(Typed constant) => constant.IsKnown || IsDescribing ? constant.Value : session.Database.Rows($"SELECT {constant.Sql}").First()[0];
 
-    /// <param name="key">Says all on which the function depends.</param>
-    public string Call(string key, Func<object?[], object?> body, params IEnumerable<string> arguments) => session.Database.Call(key, body, isVolatile: false, arguments);
+    /// <param name="key">
+    /// The cache key of the function, which must identify everything on which its body depends.
+    /// </param>
+    public string Call(string key, Func<object?[], object?> body, params IEnumerable<string> arguments) =>
+        session.Database.Call(key, body, isVolatile: false, arguments);
 
     public string Call(Scalar function, Typed[] arguments)
     {
         SqlType[] types = [.. arguments.Select(static argument => argument.Type)];
         ISessionFacts facts = session;
         VolatileCalls += function.IsVolatile ? 1 : 0;
-        return session.Database.Call($"{function.Signature} {KeyOf(types)}", given => function.Run(new Arguments(given, types, facts)), function.IsVolatile, arguments.Select(static argument => argument.Sql));
+        return session.Database.Call($"{function.Signature} {KeyOf(types)}",
+            given => function.Run(new Arguments(given, types, facts)), function.IsVolatile,
+            arguments.Select(static argument => argument.Sql));
     }
 
     /// <summary>Calls a function whose result is null if its argument is.</summary>
@@ -141,7 +165,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     public Typed Strict(string key, SqlType result, Func<object, object, object> body, Typed left, Typed right) =>
         new(Call(key, given => given is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
 
-    /// <summary>The SQL of a table column's value, given the SQL of its cell.</summary>
+    /// <summary>Returns the SQL of a table column's value, given the SQL of its raw stored value (its cell).</summary>
     public string ValueOf(TableColumn column, string cell)
     {
         SqlType type = column.Type;
@@ -166,7 +190,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         : _unpaddedKeys.TryGetValue(value.Sql, out string? cell) ? new Typed(cell, SqlType.Text, value.At)
         : Convert(value, SqlType.Text);
 
-    /// <summary>The caller has seen that it can become the type.</summary>
+    /// <summary>Converts a value to a type. The caller must have checked that the conversion is allowed.</summary>
     public Typed Convert(Typed value, SqlType to)
     {
         SqlType from = value.Type;
@@ -175,7 +199,8 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         if (from == to)
             return value;
         ISessionFacts facts = session;
-        Func<object?, object?>? change = to.IsReference && from.Family is Family.Text or Family.Unknown ? name => name is null ? null : CatalogFunctions.OidOf(to, (string)name, facts)
+        Func<object?, object?>? change = to.IsReference && from.Family is Family.Text or Family.Unknown
+            ? name => name is null ? null : CatalogFunctions.OidOf(to, (string)name, facts)
             : from.IsReference && to.Family == Family.Text ? oid => oid is null ? null : CatalogFunctions.NameOf(from, (long)oid, facts)
             : Casts.IsFree(from, to) ? null
             : any => Casts.Convert(any, from, to);
@@ -198,12 +223,12 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         }
     }
 
-    /// <param name="place">Says for the error where it stands.</param>
+    /// <param name="place">The clause or function to name in the error message.</param>
     public Typed Coerce(Typed value, SqlType to, string place) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
         ? Convert(value, to)
         : throw new SqlException(SqlState.TypeMismatch, $"argument of {place} must be type {to.Title}, not type {value.Type.Title}", value.At);
 
-    /// <summary>What has no type yet becomes a text.</summary>
+    /// <summary>Resolves a value of unknown type to text.</summary>
     public Typed Settled(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
 
     public Typed[] Unify(IReadOnlyList<Typed> all, string place)
@@ -222,5 +247,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         : wanted.Bare;
 
     private static SqlException Mismatch(IReadOnlyList<Typed> all, string place) =>
-        new(SqlState.TypeMismatch, $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown).Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);
+        new(SqlState.TypeMismatch,
+            $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown)
+                .Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);
 }

@@ -3,18 +3,22 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Binding;
 
-/// <summary>An expression as SQLite is to compute it. Its SQL is one operand: it needs no parentheses around it.</summary>
+/// <summary>A bound expression: its SQL for SQLite, which never needs extra parentheses, and its type.</summary>
+/// <param name="At">The position in the statement for error messages, or -1.</param>
 internal sealed record Typed(string Sql, SqlType Type, int At = -1)
 {
-    /// <summary>It is a literal, or a parameter that has its value.</summary>
+    /// <summary>Whether the expression is a constant: a literal, or a parameter with a bound value.</summary>
     public bool IsKnown { get; init; }
 
     public object? Value { get; init; }
 
-    /// <summary>Of a parameter that has no type yet; otherwise 0.</summary>
+    /// <summary>The parameter number if this is a parameter whose type is still unknown, and otherwise 0.</summary>
     public int Parameter { get; init; }
 
-    /// <summary>Comparing it with an equal number that is spelled differently is an error.</summary>
+    /// <summary>
+    /// Whether it is an error to compare the value with an equal number that is spelled differently, such as 1.1 and
+    /// 1.10. This applies to values that look numeric but may be text, such as version numbers.
+    /// </summary>
     public bool ComparesSpelling { get; init; }
 
     /// <summary>The value as a key by which rows are merged, as in GROUP BY and DISTINCT.</summary>

@@ -30,7 +30,10 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
             + QueryBinder.OrderBy(keys.Select(static key => key.Collated), window.Order) + frame;
     }
 
-    /// <summary>SQLite measures a RANGE only in its own numbers, so numerics and intervals become integers.</summary>
+    /// <summary>
+    /// Converts a RANGE key or offset. SQLite supports RANGE only on its native numbers, so numerics and intervals are
+    /// scaled to integers.
+    /// </summary>
     private static object Measured(object value, SqlType type, int scale)
     {
         if (type.Family == Family.Interval)
@@ -43,7 +46,9 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
                 hint: "Cast the ORDER BY key and the offset to the same numeric(p, s), with at most 18 digits.");
     }
 
-    /// <param name="keys">The key of a RANGE frame with offsets is replaced by its measure.</param>
+    /// <param name="keys">
+    /// The ORDER BY keys. For a RANGE frame with offsets, the key is converted in place by <see cref="Measured"/>.
+    /// </param>
     private string FrameOf(Frame frame, Typed[] keys)
     {
         SqlType offsets = SqlType.Int8;

@@ -5,7 +5,9 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Catalog;
 
-/// <summary>What a session says of itself, and the functions that clients call on rows of the catalogue.</summary>
+/// <summary>
+/// PostgreSQL's session information functions, and the functions that clients call on system catalog rows.
+/// </summary>
 internal static class CatalogFunctions
 {
     private const int Utf8 = 6;
@@ -22,7 +24,8 @@ internal static class CatalogFunctions
         new("current_schemas(bool) name[]", static a => Arrays.Write(a.Integer(0) != 0 ? ["pg_catalog", "public"] : ["public"])),
         new("current_user session_user current_role() name", static a => a.Session.Host.User),
         new("current_setting(text, bool?) text", static a => a.Session.FindSetting(a.Text(0))
-            ?? (a.Count > 1 && a.Integer(1) != 0 ? null : throw new SqlException(SqlState.NoObject, $"unrecognized configuration parameter {SqlException.Quote(a.Text(0))}"))),
+            ?? (a.Count > 1 && a.Integer(1) != 0 ? null : throw new SqlException(
+                SqlState.NoObject, $"unrecognized configuration parameter {SqlException.Quote(a.Text(0))}"))),
         new("set_config(text, text, bool) text", SetConfig) { TakesNulls = true, IsVolatile = true },
         new("pg_backend_pid() int4", static a => a.Session.Host.Id & int.MaxValue),
         new("pg_is_in_recovery() bool", static _ => false),
@@ -30,57 +33,77 @@ internal static class CatalogFunctions
         new("pg_is_other_temp_schema pg_relation_is_publishable(oid) bool", static _ => false),
         new("pg_encoding_to_char(int4) name", static a => a.Integer(0) == Utf8 ? "UTF8" : ""),
         new("pg_client_encoding getdatabaseencoding() name", static _ => "UTF8"),
-        new("format_type(oid, int4) text", static a => a.Values[0] is long oid ? FindType(oid)?.WithModifier((int)(a.Values[1] as long? ?? -1)).ToString() ?? "???" : null) { TakesNulls = true },
+        new("format_type(oid, int4) text", static a => a.Values[0] is long oid
+            ? FindType(oid)?.WithModifier((int)(a.Values[1] as long? ?? -1)).ToString() ?? "???"
+            : null) { TakesNulls = true },
         new("pg_get_expr(text, oid, bool?) text", static a => a[0]),
         new("pg_get_userbyid(oid) name", static a => a.Integer(0) == Relation.User ? a.Session.Host.User : $"unknown (OID={a.Shown(0)})"),
-        new("pg_table_is_visible(oid) bool", static a => Relation.Find(a.Integer(0), a.Session) is { } relation ? relation.Namespace != Relation.Information : null),
+        new("pg_table_is_visible(oid) bool", static a => Relation.Find(a.Integer(0), a.Session) is { } relation
+            ? relation.Namespace != Relation.Information
+            : null),
         new("pg_type_is_visible pg_function_is_visible pg_collation_is_visible(oid) bool", static _ => true),
         new("pg_get_indexdef(oid, int4?, bool?) text", IndexDefinition),
         new("pg_get_constraintdef(oid, bool?) text", static a =>
-            Relation.Find(a.Integer(0) - Relation.KeyConstraint + Relation.KeyIndex, a.Session) is { IsKeyIndex: true } key ? $"PRIMARY KEY ({key.ColumnList})" : null),
-        new("obj_description shobj_description(oid, text?) text", static a => Relation.Find(a.Integer(0), a.Session) is { IsIndex: false, Owner.Index: { } index }
-            ? $"keys that begin with {string.Join(" or ", index.Prefixes.Select(static prefix => TextFunctions.QuoteText(System.Text.Encoding.UTF8.GetString(prefix))).DefaultIfEmpty("''"))}" : null),
+            Relation.Find(a.Integer(0) - Relation.KeyConstraint + Relation.KeyIndex, a.Session)
+                is { IsKeyIndex: true } key ? $"PRIMARY KEY ({key.ColumnList})" : null),
+        new("obj_description shobj_description(oid, text?) text", static a =>
+            Relation.Find(a.Integer(0), a.Session) is { IsIndex: false, Owner.Index: { } index }
+            ? $"keys that begin with {string.Join(" or ", index.Prefixes.Select(static prefix =>
+                TextFunctions.QuoteText(System.Text.Encoding.UTF8.GetString(prefix))).DefaultIfEmpty("''"))}" : null),
 
         // Subscripts start at 0 in the vectors of pg_index.
         new("generate_subscripts(array, int4) int4[]", static a => Arrays.Write(Subscripts(a))) { ReturnsRows = true },
         new("array_lower(array, int4) int4", static a => Subscripts(a).FirstOrDefault()),
         new("array_upper(array, int4) int4", static a => Subscripts(a).LastOrDefault()),
 
-        // JDBC reads the columns of an index as records (x, n): an item and its position. They are texts here.
+        // JDBC reads the columns of an index as records (x, n) of an item and its position. Here a record is text.
         new("_pg_expandarray(int8[]) text[]", static a => Records(a.Items(0))) { ReturnsRows = true },
         new(".x(text) int4", static a => FieldOf(a.Text(0), 0)),
         new(".n(text) int4", static a => FieldOf(a.Text(0), 1)),
         new("col_description(oid, int4) text", static _ => null),
 
-        // Of what Torc has not, or does not measure.
-        new("pg_get_viewdef pg_get_ruledef pg_get_triggerdef pg_get_partkeydef pg_get_statisticsobjdef_columns pg_tablespace_location(any, any?) text", static _ => null),
+        // Stubs for objects that Torc does not have, and for statistics that it does not collect.
+        new("pg_get_viewdef pg_get_ruledef pg_get_triggerdef pg_get_partkeydef pg_get_statisticsobjdef_columns "
+            + "pg_tablespace_location(any, any?) text", static _ => null),
         new("pg_get_function_result pg_get_function_arguments pg_get_function_identity_arguments pg_get_serial_sequence(any, any?) text", static _ => null),
         new("pg_table_size pg_relation_size pg_total_relation_size pg_indexes_size pg_database_size(any) int8", static _ => null),
         new("pg_stat_get_numscans(oid) int8", static _ => null),
         new("pg_advisory_unlock_all() text", static _ => ""),
         new("pg_size_pretty(number) text", static a => PrettySize(a.Integer(0))),
 
-        // The catalogue lists only what the user may read. The store judges each command when it comes.
-        new("has_table_privilege has_column_privilege has_any_column_privilege has_schema_privilege has_database_privilege pg_has_role(any, any, any...) bool", static _ => true),
-        new("parse_ident(text) text[]", static a => Arrays.Write(Read(a.Text(0), PartsOfName) ?? throw Scalar.Refusal($"string is not a valid identifier: {SqlException.Quote(a.Text(0))}"))),
+        // These always return true: the catalog lists only what the user may read, and ACLs are checked when each
+        // command runs.
+        new("has_table_privilege has_column_privilege has_any_column_privilege has_schema_privilege "
+            + "has_database_privilege pg_has_role(any, any, any...) bool", static _ => true),
+        new("parse_ident(text) text[]", static a => Arrays.Write(Read(a.Text(0), PartsOfName)
+            ?? throw Scalar.Refusal($"string is not a valid identifier: {SqlException.Quote(a.Text(0))}"))),
         new("to_regclass(text) regclass", static a => Find("regclass", a.Text(0), a.Session)),
         new("to_regtype(text) regtype", static a => Find("regtype", a.Text(0), a.Session)),
         new("to_regnamespace(text) regnamespace", static a => Find("regnamespace", a.Text(0), a.Session)),
     ];
 
-    /// <summary>As a statement would write it; the number, when nothing has it.</summary>
+    /// <summary>
+    /// Returns the name of the object with this OID as it is written in SQL, or the OID itself if there is no such
+    /// object.
+    /// </summary>
     public static string NameOf(SqlType reference, long oid, ISessionFacts session) => reference.Name switch
     {
         "regtype" => FindType(oid)?.Title ?? Array.Find(PseudoTypes, type => type.Oid == oid).Name,
         "regnamespace" or "regproc" => Array.Find(Listed(reference.Name), own => own.Oid == oid).Name,
-        _ => Relation.Find(oid, session) is { } relation ? (relation.Namespace == Relation.Information ? relation.Schema + "." : "") + TextFunctions.QuoteName(relation.Name) : null,
+        _ => Relation.Find(oid, session) is { } relation
+            ? (relation.Namespace == Relation.Information ? relation.Schema + "." : "")
+            + TextFunctions.QuoteName(relation.Name)
+            : null,
     } ?? (oid == 0 ? "-" : oid.ToString(CultureInfo.InvariantCulture));
 
-    public static long OidOf(SqlType reference, string name, ISessionFacts session) => long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out long oid) ? oid
+    public static long OidOf(SqlType reference, string name, ISessionFacts session) =>
+        long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out long oid) ? oid
         : Find(reference.Name, name, session) ?? throw reference.Name switch
         {
             "regclass" => new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name)} does not exist"),
-            _ => new SqlException(SqlState.NoObject, $"{(reference.Name == "regtype" ? "type" : reference.Name == "regproc" ? "function" : "schema")} {SqlException.Quote(name)} does not exist"),
+            _ => new SqlException(SqlState.NoObject,
+                $"{(reference.Name == "regtype" ? "type" : reference.Name == "regproc" ? "function" : "schema")} "
+                + $"{SqlException.Quote(name)} does not exist"),
         };
 
     private static long? Find(string reference, string text, ISessionFacts session) => reference == "regtype"
@@ -88,7 +111,8 @@ internal static class CatalogFunctions
             ?? PseudoTypes.Where(type => type.Name == text).Select(static type => (long?)type.Oid).FirstOrDefault()
         : (reference, Read(text, PartsOfName)) switch
         {
-            ("regclass", [var name]) => Relation.All(session).FirstOrDefault(relation => relation.Name == name && relation.Namespace != Relation.Information)?.Oid,
+            ("regclass", [var name]) => Relation.All(session).FirstOrDefault(
+                relation => relation.Name == name && relation.Namespace != Relation.Information)?.Oid,
             ("regclass", [var schema, var name]) => Relation.All(session).FirstOrDefault(relation => relation.Name == name && relation.Schema == schema)?.Oid,
             (_, [.. [] or ["pg_catalog"], var name]) when Array.Find(Listed(reference), own => own.Name == name) is { Name: not null } found => found.Oid,
             _ => null,
@@ -96,7 +120,10 @@ internal static class CatalogFunctions
 
     private static (long Oid, string Name)[] Listed(string reference) => reference == "regproc" ? CatalogTables.Procedures : Relation.Namespaces;
 
-    /// <summary>Null when the text is anything else: the position of a mistake in it would be none in the statement.</summary>
+    /// <summary>
+    /// Parses the entire text, or returns null. A syntax error is not propagated, because its position would not refer
+    /// to the statement.
+    /// </summary>
     private static T? Read<T>(string text, Func<Tokens, T> read)
         where T : class
     {
@@ -142,12 +169,16 @@ internal static class CatalogFunctions
         return a.Session.FindSetting(name);
     }
 
-    private static string? IndexDefinition(Arguments a) => Relation.Find(a.Integer(0), a.Session) is not { IsIndex: true } index ? null : (a.Count > 1 ? a.Integer(1) : 0) switch
-    {
-        0 => index.Definition,
-        > 0 and var place when place <= index.Columns.Count => TextFunctions.QuoteName(index.Columns[(int)place - 1].Name),
-        _ => "",
-    };
+    private static string? IndexDefinition(Arguments a) =>
+        Relation.Find(a.Integer(0), a.Session) is not { IsIndex: true } index
+            ? null
+            : (a.Count > 1 ? a.Integer(1) : 0) switch
+            {
+                0 => index.Definition,
+                > 0 and var place when place <= index.Columns.Count =>
+                    TextFunctions.QuoteName(index.Columns[(int)place - 1].Name),
+                _ => "",
+            };
 
     private static string PrettySize(double size)
     {

@@ -7,8 +7,9 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Catalog;
 
 /// <summary>
-/// A table of PostgreSQL's catalogue. Its columns are declared in groups of one type: <c>oid: oid relam=2; text[]: relacl?</c>.
-/// A column with <c>=</c> has that value in every row, one with <c>?</c> is null, and a row gives the values of the others in their order.
+/// An emulated table of PostgreSQL's system catalog. Its columns are declared in groups of one type: <c>oid: oid
+/// relam=2; text[]: relacl?</c>. A column with <c>=</c> has that value in every row, and a column with <c>?</c> is
+/// always null. Each row supplies the values of the remaining columns, in order.
 /// </summary>
 internal sealed class CatalogTable
 {
@@ -17,13 +18,17 @@ internal sealed class CatalogTable
     private readonly object?[] _constants;
     private readonly Func<ISessionFacts, IEnumerable<object?[]>>? _rows;
 
-    /// <param name="rows">May give a bool or an int, beside what values are. Null: it has none.</param>
+    /// <param name="rows">
+    /// Produces the rows, which may contain bool and int in addition to the usual value types. Null for an empty table.
+    /// </param>
     public CatalogTable(string name, string declaration, Func<ISessionFacts, IEnumerable<object?[]>>? rows = null)
     {
         (string[] Parts, SqlType Type)[] columns = [.. declaration.Split(';', StringSplitOptions.TrimEntries).Select(static group => group.Split(": "))
             .SelectMany(static group => group[1].Split(' ').Select(column => (column.Split('='), SqlType.Named(group[0]))))];
         (Name, _rows, Columns) = (name, rows, [.. columns.Select(static column => (column.Parts[0].TrimEnd('?'), column.Type))]);
-        _constants = [.. columns.Select(static column => column.Parts is [_, var value] ? TextForm.Parse(value, column.Type) : column.Parts[0][^1] == '?' ? null : Given)];
+        _constants = [.. columns.Select(static column => column.Parts is [_, var value]
+            ? TextForm.Parse(value, column.Type)
+            : column.Parts[0][^1] == '?' ? null : Given)];
     }
 
     public string Name { get; }
@@ -37,7 +42,12 @@ internal sealed class CatalogTable
         var row = new ByteWriter();
         int taken = 0;
         foreach (object? constant in _constants)
-            Casts.CellOf((constant == Given ? given[taken++] : constant) switch { bool truth => truth ? 1L : 0L, int number => (long)number, var value => value }).Write(row);
+            Casts.CellOf((constant == Given ? given[taken++] : constant) switch
+            {
+                bool truth => truth ? 1L : 0L,
+                int number => (long)number,
+                var value => value
+            }).Write(row);
         Check.That(taken == given.Length);
         return row.Written.ToArray();
     }
@@ -51,8 +61,11 @@ internal sealed class CatalogTable
         public Lookup LookupBy(int[] columns) => Lookup.Scan;
 
         public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values) =>
-            (table._rows?.Invoke(session) ?? []).Select(table.Encode).Where(row => columns.Index().All(column => AreEqual(Cell.At(row.Span, column.Item), Cell.At(values[column.Index]))));
+            (table._rows?.Invoke(session) ?? []).Select(table.Encode).Where(row => columns.Index().All(
+                column => AreEqual(Cell.At(row.Span, column.Item), Cell.At(values[column.Index]))));
 
-        private static bool AreEqual(Cell own, Cell wanted) => own.IsNumber ? wanted.IsNumber && own.Real == wanted.Real : !own.IsNull && own.Kind == wanted.Kind && own.Bytes.SequenceEqual(wanted.Bytes);
+        private static bool AreEqual(Cell own, Cell wanted) => own.IsNumber
+            ? wanted.IsNumber && own.Real == wanted.Real
+            : !own.IsNull && own.Kind == wanted.Kind && own.Bytes.SequenceEqual(wanted.Bytes);
     }
 }

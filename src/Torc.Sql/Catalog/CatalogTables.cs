@@ -4,13 +4,16 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Catalog;
 
-/// <summary>The tables of <c>pg_catalog</c> that psql, drivers and dashboards read. They show the session's own user as the only role, and as the owner of all.</summary>
+/// <summary>
+/// The tables of <c>pg_catalog</c> that psql, drivers and dashboards read. They show the session's user as the only
+/// role, and as the owner of every object.
+/// </summary>
 internal static class CatalogTables
 {
     private const long FirstOid = 12_000, SearchMethod = 4_000, ArrayInput = 750, ArrayReceive = 2_400;
     private const long KeyOperators = 10_001, SearchOperators = 10_002;
 
-    /// <summary>Drivers know the type of an array by the functions that read it. No others are listed.</summary>
+    /// <summary>The only functions in pg_proc. Drivers recognize an array type by these input functions.</summary>
     public static readonly (long Oid, string Name)[] Procedures = [(ArrayInput, "array_in"), (ArrayReceive, "array_recv")];
 
     /// <summary>The rows of the function <c>pg_get_keywords()</c>. Only reserved words are listed.</summary>
@@ -21,7 +24,8 @@ internal static class CatalogTables
 
     private static readonly CatalogTable[] Filled =
     [
-        new("pg_namespace", "oid: oid; name: nspname; oid: nspowner=10; text[]: nspacl?", static _ => Relation.Namespaces.Select(static schema => Row(schema.Oid, schema.Name))),
+        new("pg_namespace", "oid: oid; name: nspname; oid: nspowner=10; text[]: nspacl?",
+            static _ => Relation.Namespaces.Select(static schema => Row(schema.Oid, schema.Name))),
         new(
             "pg_class",
             """
@@ -40,9 +44,11 @@ internal static class CatalogTables
             bool: attnotnull atthasdef atthasmissing=f; char: attidentity attgenerated=; bool: attisdropped=f attislocal=t; int4: attinhcount=0; oid: attcollation=0;
             text[]: attacl? attoptions? attfdwoptions?
             """,
-            static session => Relation.All(session).SelectMany(static relation => relation.Columns.Select((column, place) => Attribute(relation, column.Name, column.Type, place + 1)))),
+            static session => Relation.All(session).SelectMany(static relation => relation.Columns.Select(
+                (column, place) => Attribute(relation, column.Name, column.Type, place + 1)))),
         new("pg_attrdef", "oid: oid=0 adrelid; int2: adnum; text: adbin", static session => Relation.ColumnsOfTables(session)
-            .Where(static own => own.Column.Declaration?.DefaultText is not null).Select(static own => Row(own.Table.Oid, own.Place, own.Column.Declaration!.DefaultText))),
+            .Where(static own => own.Column.Declaration?.DefaultText is not null)
+            .Select(static own => Row(own.Table.Oid, own.Place, own.Column.Declaration!.DefaultText))),
         new(
             "pg_index",
             """
@@ -57,7 +63,9 @@ internal static class CatalogTables
             oid: oid; name: conname; oid: connamespace=2200; char: contype=p; bool: condeferrable=f condeferred=f convalidated=t; oid: conrelid contypid=0 conindid conparentid=0 confrelid=0;
             char: confupdtype= confdeltype= confmatchtype=; bool: conislocal=t; int4: coninhcount=0; bool: connoinherit=t; int2[]: conkey confkey?; text: conbin?
             """,
-            static session => Relation.Indexes(session).Where(static index => index.IsKeyIndex).Select(static key => Row(key.Owner!.Oid + Relation.KeyConstraint, key.Name, key.Owner.Oid, key.Oid, key.Places))),
+            static session => Relation.Indexes(session).Where(static index => index.IsKeyIndex)
+                .Select(static key => Row(
+                key.Owner!.Oid + Relation.KeyConstraint, key.Name, key.Owner.Oid, key.Oid, key.Places))),
         new(
             "pg_type",
             """
@@ -66,7 +74,8 @@ internal static class CatalogTables
             oid: typcollation=0; text: typdefaultbin? typdefault?; text[]: typacl?
             """,
             static _ => SqlType.All.Select(static type => Row(
-                type.Oid, type.Name, (int)type.Size, CategoryOf(type), type.Element?.Oid ?? 0, type.ArrayOid, type.Element is null ? 0 : ArrayInput, type.Element is null ? 0 : ArrayReceive))),
+                type.Oid, type.Name, (int)type.Size, CategoryOf(type), type.Element?.Oid ?? 0, type.ArrayOid,
+                type.Element is null ? 0 : ArrayInput, type.Element is null ? 0 : ArrayReceive))),
         new(
             "pg_proc",
             """
@@ -75,7 +84,8 @@ internal static class CatalogTables
             text: prosrc? proargdefaults?
             """,
             static _ => Procedures.Select(static procedure => Row(procedure.Oid, procedure.Name))),
-        new("pg_am", "oid: oid; name: amname; char: amtype", static _ => [Row(Relation.Heap, "heap", "t"), Row(Relation.Btree, "btree", "i"), Row(SearchMethod, "search", "i")]),
+        new("pg_am", "oid: oid; name: amname; char: amtype", static _ =>
+            [Row(Relation.Heap, "heap", "t"), Row(Relation.Btree, "btree", "i"), Row(SearchMethod, "search", "i")]),
         new(
             "pg_opclass",
             """
@@ -98,19 +108,30 @@ internal static class CatalogTables
             bool: rolbypassrls=f; text[]: rolconfig?; oid: oid=10
             """,
             static session => [Row(session.Host.User)]),
-        new("pg_user", "name: usename; oid: usesysid=10; bool: usecreatedb=f usesuper=f userepl=f usebypassrls=f; text: passwd?; timestamptz: valuntil?; text[]: useconfig?", static session => [Row(session.Host.User)]),
-        new("pg_settings", "text: name setting unit? category? short_desc? context=user vartype=string source=session", static session => session.Settings.Select(static setting => Row(setting.Name, setting.Value))),
-        new("pg_tables", "name: schemaname=public tablename tableowner tablespace?; bool: hasindexes=t hasrules=f hastriggers=f rowsecurity=f", static session => session.Tables.Select(table => Row(table.Name, session.Host.User))),
-        new("pg_indexes", "name: schemaname=public tablename indexname tablespace?; text: indexdef", static session => Relation.Indexes(session).Select(static index => Row(index.Owner!.Name, index.Name, index.Definition))),
-        new("pg_stat_user_tables", "oid: relid; name: schemaname=public relname; int8: n_live_tup?", static session => session.Tables.Select(static table => Row(table.Oid, table.Name))),
+        new("pg_user",
+            "name: usename; oid: usesysid=10; bool: usecreatedb=f usesuper=f userepl=f usebypassrls=f; text: passwd?; "
+            + "timestamptz: valuntil?; text[]: useconfig?",
+            static session => [Row(session.Host.User)]),
+        new("pg_settings", "text: name setting unit? category? short_desc? context=user vartype=string source=session",
+            static session => session.Settings.Select(static setting => Row(setting.Name, setting.Value))),
+        new("pg_tables",
+            "name: schemaname=public tablename tableowner tablespace?; "
+            + "bool: hasindexes=t hasrules=f hastriggers=f rowsecurity=f",
+            static session => session.Tables.Select(table => Row(table.Name, session.Host.User))),
+        new("pg_indexes", "name: schemaname=public tablename indexname tablespace?; text: indexdef",
+            static session => Relation.Indexes(session)
+            .Select(static index => Row(index.Owner!.Name, index.Name, index.Definition))),
+        new("pg_stat_user_tables", "oid: relid; name: schemaname=public relname; int8: n_live_tup?",
+            static session => session.Tables.Select(static table => Row(table.Oid, table.Name))),
         new("pg_timezone_names", "text: name=UTC abbrev=UTC; interval: utc_offset=00:00:00; bool: is_dst=f", static _ => [Row()]),
     ];
 
-    /// <summary>Of what Torc has not. Clients ask for them all the same.</summary>
+    /// <summary>Empty tables for features that Torc lacks, because clients query them anyway.</summary>
     private static readonly CatalogTable[] Empty =
     [
         new("pg_auth_members", "oid: roleid member grantor; bool: admin_option"),
-        new("pg_collation", "oid: oid; name: collname; oid: collnamespace collowner; char: collprovider; bool: collisdeterministic; int4: collencoding; text: collcollate collctype colliculocale"),
+        new("pg_collation", "oid: oid; name: collname; oid: collnamespace collowner; char: collprovider; "
+            + "bool: collisdeterministic; int4: collencoding; text: collcollate collctype colliculocale"),
         new("pg_depend", "oid: classid objid; int4: objsubid; oid: refclassid refobjid; int4: refobjsubid; char: deptype"),
         new("pg_description", "oid: objoid classoid; int4: objsubid; text: description"),
         new("pg_shdescription", "oid: objoid classoid; text: description"),
@@ -137,7 +158,7 @@ internal static class CatalogTables
         .Concat(InformationSchema.Tables.Select(static table => (table, Schema: Relation.Information)))
         .Select(static (own, place) => new Relation(FirstOid + place, own.table.Name, own.Schema, own.table.Columns, null))];
 
-    /// <summary>Without a schema, those of <c>pg_catalog</c> are found.</summary>
+    /// <summary>Finds a catalog table. An unqualified name is looked up in <c>pg_catalog</c>.</summary>
     public static CatalogTable? Find(string? schema, string name) => (schema switch
     {
         null or "pg_catalog" when name.StartsWith("pg_", StringComparison.Ordinal) => Filled.Concat(Empty),

@@ -7,7 +7,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>How the log reaches the disk. Words of the setting; the engine has its own type.</summary>
+/// <summary>
+/// The values of the <c>durability</c> setting, which decides when the log is synced. The storage engine has its own
+/// enum.
+/// </summary>
 public enum DurabilityChoice { Always, EverySecond, OperatingSystem }
 
 public enum SwitchChoice { On, Off }
@@ -351,14 +354,15 @@ public static class SettingTable
         "Who can run DEBUG, which the test suites of client libraries use: nobody, clients on this machine, or all "
         + "clients.", ("no", DebugAccess.No), ("local", DebugAccess.Local), ("yes", DebugAccess.Yes));
 
-    /// <summary>All of them, in declaration order.</summary>
+    /// <summary>All settings, in the order in which the help lists them.</summary>
     public static IReadOnlyList<Setting> All { get; } =
     [
         Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind,
         InfoClusterEnabled, UnixSocketSettings.File, UnixSocketSettings.Permissions,
         EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
         .. SentinelSettings.All,
-        FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions, ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
+        FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions,
+        ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
         ReadConsistency, WriteConsistency, DefaultPipelineOrder, ReadTimeoutMs, WriteTimeoutMs,
         SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
@@ -392,16 +396,22 @@ public static class SettingTable
 
     private static readonly Dictionary<string, Setting> ByName = All.ToDictionary(static setting => setting.Name, StringComparer.Ordinal);
 
-    private static readonly Dictionary<string, Setting> ByAlias = All.Where(static setting => setting.Alias.Length > 0).ToDictionary(static setting => setting.Alias, StringComparer.Ordinal);
+    private static readonly Dictionary<string, Setting> ByAlias = All
+        .Where(static setting => setting.Alias.Length > 0)
+        .ToDictionary(static setting => setting.Alias, StringComparer.Ordinal);
 
-    /// <summary>The setting of that name, in any letter case and also with underscores, or null.</summary>
+    /// <summary>
+    /// Finds a setting by its name or alias, ignoring case and accepting underscores for hyphens. Returns null if there
+    /// is none.
+    /// </summary>
     public static Setting? Find(string name) => ByName.GetValueOrDefault(Normal(name)) ?? ByAlias.GetValueOrDefault(Normal(name));
 
-    /// <summary>A name as settings have it.</summary>
+    /// <summary>Converts a setting name to its canonical form: lowercase, with hyphens.</summary>
     internal static string Normal(string name) => name.Replace('_', '-').ToLowerInvariant();
 
     private static Setting<ConsistencyChoice> Level(string name, string meaning) =>
-        Choice(Requests, name, ConsistencyChoice.Quorum, meaning, ("one", ConsistencyChoice.One), ("two", ConsistencyChoice.Two), ("quorum", ConsistencyChoice.Quorum), ("all", ConsistencyChoice.All),
+        Choice(Requests, name, ConsistencyChoice.Quorum, meaning, ("one", ConsistencyChoice.One),
+            ("two", ConsistencyChoice.Two), ("quorum", ConsistencyChoice.Quorum), ("all", ConsistencyChoice.All),
             ("local_one", ConsistencyChoice.LocalOne), ("local_quorum", ConsistencyChoice.LocalQuorum), ("each_quorum", ConsistencyChoice.EachQuorum)) with
         {
             HowToChange = ChangedByKeyspace,

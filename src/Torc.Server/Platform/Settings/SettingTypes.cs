@@ -6,7 +6,9 @@ using Torc.Node.Replication.Notifications;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>The kinds of value a setting may have: how each is written, checked and shown.</summary>
+/// <summary>
+/// Factory methods for each type of setting, which define how its value is parsed, validated and printed.
+/// </summary>
 internal static class SettingTypes
 {
     internal const int AutoPort = -1;
@@ -17,10 +19,12 @@ internal static class SettingTypes
                 int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= least && value <= most,
             static value => Text(value))
         {
-            Refusal = $"argument must be between {least} and {most}{unit}", // begins as in Redis
+            Refusal = $"argument must be between {least} and {most}{unit}", // starts like Redis's message
         };
 
-    /// <summary>A port, or 0 for none; <see cref="AutoPort"/> where another setting decides.</summary>
+    /// <summary>
+    /// A port number, where 0 turns the port off and <see cref="AutoPort"/> derives it from another setting.
+    /// </summary>
     internal static Setting<int> PortOrNone(string group, string name, string meaning) =>
         new(name, "auto", meaning, "auto | off | 0 to 65535; 0: off", group,
             (string text, out int value) =>
@@ -42,7 +46,7 @@ internal static class SettingTypes
             static value => Text(value));
     }
 
-    /// <summary>0 stands for none given.</summary>
+    /// <summary>A size in bytes that defaults to 0, which means that it is not set.</summary>
     internal static Setting<long> SizeOrNone(string group, string name, string least, string most, string meaning)
     {
         bool sound = SizeParser.TryParse(least, out long leastBytes) & SizeParser.TryParse(most, out long mostBytes);

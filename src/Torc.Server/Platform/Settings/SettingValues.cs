@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>The values of every setting at one start, checked one by one and against each other. Immutable.</summary>
+/// <summary>An immutable snapshot of all settings, validated individually and against each other.</summary>
 public sealed class SettingValues
 {
     private const string DefaultPlace = "default";
@@ -16,19 +16,19 @@ public sealed class SettingValues
         Warnings = warnings;
     }
 
-    /// <summary>Clients at one time that the system allows.</summary>
+    /// <summary>The number of concurrent clients that the operating system's limits allow.</summary>
     internal int ClientsPossible { get; private init; } = int.MaxValue;
 
     /// <summary>The configuration file that was read, or empty.</summary>
     public string ConfigFile { get; }
 
-    /// <summary>What was wrong with what the user wrote, and not enough to refuse it; for the log.</summary>
+    /// <summary>Problems in the configuration that are logged, but are not serious enough to reject it.</summary>
     public IReadOnlyList<string> Warnings { get; }
 
-    /// <summary>The address under which the other nodes reach this one.</summary>
+    /// <summary>The address at which the other nodes reach this node.</summary>
     public HostAndPort PeerAddress => new(AdvertisedHost, AdvertisedPort(SettingTable.AdvertisePeerPort, Get(SettingTable.PeerPort)));
 
-    /// <summary>The host that this node names to clients and peers; an IPv6 address without brackets.</summary>
+    /// <summary>The host that is advertised to clients and peers. An IPv6 address has no brackets.</summary>
     public string AdvertisedHost => HostAndPort.TryParse(Get(SettingTable.Advertise), out HostAndPort address) ? address.Host
         : Get(SettingTable.Advertise) is { Length: > 0 } host ? host.ToLowerInvariant().Trim('[', ']')
         : BindAddress.Preferred(BindAddresses).Host;
@@ -39,42 +39,55 @@ public sealed class SettingValues
     public int AdvertisedSentinelPort =>
         Get(SentinelSettings.Port) is > 0 and int port ? AdvertisedPort(SentinelSettings.AdvertisedPort, port) : 0;
 
-    /// <summary>The port that this node names to Redis clients.</summary>
+    /// <summary>The port that is advertised to Redis clients.</summary>
     public int AdvertisedRespPort => HostAndPort.TryParse(Get(SettingTable.Advertise), out HostAndPort address) ? address.Port : Get(SettingTable.Port);
 
-    /// <summary>The port that this node names for its HTTP port.</summary>
+    /// <summary>The HTTP port that is advertised to other nodes and browsers.</summary>
     public int AdvertisedHttpPort => AdvertisedPort(SettingTable.AdvertiseHttpPort, Get(SettingTable.HttpPort));
 
-    /// <summary>The port that this node names to cluster clients; 0 when it listens on none.</summary>
+    /// <summary>The port that is advertised to cluster clients, or 0 if the node has no cluster port.</summary>
     public int AdvertisedClusterPort(int listening) => listening == 0 ? 0 : AdvertisedPort(SettingTable.AdvertiseClusterPort, listening);
 
     /// <summary>The port for cluster clients that the node should listen on, or 0.</summary>
     public int ClusterPort => Get(SettingTable.ClusterPort) is not SettingTypes.AutoPort and int given ? given : AutomaticClusterPort(Get(SettingTable.Port));
 
-    /// <summary>As far from the other port as Redis has its bus port, so that it is easy to remember.</summary>
+    /// <summary>
+    /// Derives the cluster port from the client port. The offset is that of Redis's cluster bus port, so that it is
+    /// easy to remember.
+    /// </summary>
     internal static int AutomaticClusterPort(int port)
     {
         const int distance = 10_000;
         return port + distance <= ushort.MaxValue ? port + distance : port - distance;
     }
 
-    /// <summary>False when <see cref="AdvertisedHost"/> stands for every interface and so for no host.</summary>
-    public bool IsReachable => !IPAddress.TryParse(AdvertisedHost, out IPAddress? address) || !(address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
+    /// <summary>
+    /// False if <see cref="AdvertisedHost"/> is a wildcard such as 0.0.0.0, which identifies no host.
+    /// </summary>
+    public bool IsReachable => !IPAddress.TryParse(AdvertisedHost, out IPAddress? address)
+        || !(address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
-    /// <summary>The nodes that make the cluster: the list of --first-nodes, or this node alone; none when the node joins one by its --seeds.</summary>
+    /// <summary>
+    /// The nodes that create the cluster: those in --first-nodes, or this node alone. Empty if the node joins an
+    /// existing cluster through --seeds.
+    /// </summary>
     public AddressList FirstNodes => Get(SettingTable.FirstNodes) is { IsEmpty: false } list ? list
         : Get(SettingTable.Seeds).IsEmpty ? new AddressList([PeerAddress])
         : Get(SettingTable.FirstNodes);
 
-    /// <summary>Its place among the first nodes, which is its id when it is one of them; -1 when it is none.</summary>
+    /// <summary>
+    /// This node's index in <see cref="FirstNodes"/>, which becomes its node ID, or -1 if it is not listed.
+    /// </summary>
     public int PlaceAmongFirstNodes => FirstNodes.IndexOf(PeerAddress);
 
     internal int EventLoops => ThreadCounts.EventLoops(Get(SettingTable.EventLoops), Environment.ProcessorCount);
 
-    /// <summary>The greatest argument.</summary>
+    /// <summary>The maximum size of one command argument.</summary>
     public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.RefusedBulkBytesMax;
 
-    /// <summary>All arguments of one command. What nobody gave leaves room for two of the greatest.</summary>
+    /// <summary>
+    /// The maximum total size of a command's arguments. The default leaves room for two arguments of the maximum size.
+    /// </summary>
     public long CommandBytesMax => IsDefault(SettingTable.QueryBufferLimit)
         ? Math.Max(Get(SettingTable.QueryBufferLimit), 2 * BulkBytesMax)
         : Get(SettingTable.QueryBufferLimit);
@@ -85,28 +98,35 @@ public sealed class SettingValues
 
     internal WrittenValue Written(Setting setting) => _values[setting.Name];
 
-    /// <summary>The user gave it where it counts before the file.</summary>
+    /// <summary>
+    /// Whether the value comes from a source that overrides the configuration file, such as the command line.
+    /// </summary>
     internal bool IsAboveFile(Setting setting) => !IsDefault(setting) && !IsFromFile(setting);
 
-    /// <summary>Some setting is as the file says.</summary>
+    /// <summary>Whether any setting takes its value from the configuration file.</summary>
     internal bool UsesFile => SettingTable.All.Any(IsFromFile);
 
     private bool IsFromFile(Setting setting) => ConfigFile.Length > 0 && PlaceOf(setting).StartsWith(ConfigFile + ",", StringComparison.Ordinal);
 
-    /// <summary>The passwords that clients may give, as bytes; none when none is asked for.</summary>
+    /// <summary>The accepted client passwords in UTF-8. Empty if no password is required.</summary>
     public IReadOnlyList<byte[]> Passwords => field ??= [.. Secrets(SettingTable.RequirePass, SettingTable.PreviousRequirePass).Select(Encoding.UTF8.GetBytes)];
 
-    /// <summary>What nodes may prove that they know, the one to prove first in front; none when they need not.</summary>
+    /// <summary>
+    /// The secrets with which nodes authenticate, starting with the preferred one. Empty if no secret is required.
+    /// </summary>
     public IReadOnlyList<string> ClusterSecrets => field ??= Secrets(SettingTable.ClusterSecret, SettingTable.PreviousClusterSecret);
 
-    /// <summary>Both, and what the first version took for the value: clients and nodes that go by that still get in.</summary>
+    /// <summary>
+    /// Returns the current and the previous secret. Torc's first release read quotes and a trailing comment as part of
+    /// the value, so that raw text is included too, for the clients and nodes that still use it.
+    /// </summary>
     private string[] Secrets(Setting<string> setting, Setting<string> previous)
     {
         string?[] all = [Get(setting), Get(previous), Get(setting).Length == 0 ? null : Written(setting).Earlier];
         return [.. all.OfType<string>().Where(static secret => secret.Length > 0).Distinct()];
     }
 
-    /// <summary>The same with some values changed, checked together as at the start.</summary>
+    /// <summary>Returns a copy with some values changed, after the same conflict checks as at startup.</summary>
     internal SettingValues With(IReadOnlyDictionary<string, WrittenValue> changes)
     {
         var values = new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal);
@@ -117,11 +137,22 @@ public sealed class SettingValues
         return result;
     }
 
-    /// <summary>The same where the system allows so many clients: <c>maxclients</c> is lowered to that, and is not to be raised above it.</summary>
+    /// <summary>
+    /// Returns a copy in which <c>maxclients</c> is capped at the operating system's limit, and cannot be raised above
+    /// it later.
+    /// </summary>
     internal SettingValues Lowered(int clientsPossible)
     {
         var lowered = new WrittenValue(Math.Min(Get(SettingTable.MaxClients), clientsPossible), PlaceOf(SettingTable.MaxClients));
-        return new SettingValues(new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal) { [SettingTable.MaxClients.Name] = lowered }, ConfigFile, Warnings) { ClientsPossible = clientsPossible };
+        return new SettingValues(
+            new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal)
+            {
+                [SettingTable.MaxClients.Name] = lowered
+            },
+            ConfigFile, Warnings)
+        {
+            ClientsPossible = clientsPossible
+        };
     }
 
     /// <summary>True when the user did not choose a value.</summary>
@@ -145,7 +176,10 @@ public sealed class SettingValues
         return result;
     }
 
-    /// <summary>For a node that is to make a cluster: its place among the first nodes is its id. A member has its id, and may be anywhere.</summary>
+    /// <summary>
+    /// Checks that a node that creates a cluster is listed in --first-nodes, because its index becomes its ID. An
+    /// existing member already has an ID, so it may use any address.
+    /// </summary>
     internal void CheckPlaceAmongFirstNodes()
     {
         if (!Get(SettingTable.FirstNodes).IsEmpty && PlaceAmongFirstNodes < 0)

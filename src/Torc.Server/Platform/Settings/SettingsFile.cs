@@ -3,24 +3,25 @@ using Torc.Base;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>A line of a settings file that gives a setting.</summary>
-/// <param name="Number">From 1.</param>
-/// <param name="Name">As it is written there.</param>
+/// <summary>A line of a settings file that assigns a value to a setting.</summary>
+/// <param name="Number">The line number, starting at 1.</param>
+/// <param name="Name">The setting's name as it is spelled in the file.</param>
 /// <param name="Text">The value.</param>
 internal readonly record struct SettingLine(int Number, string Name, ValueText Text);
 
 /// <summary>
-/// A file with a setting a line, <c>name = value</c> or, as in redis.conf, <c>name value</c>. Blank lines and lines that begin with <c>#</c> say nothing.
-/// <see cref="ValueText"/> is what a value may look like.
+/// Reads and updates the settings file. It has one setting per line, as <c>name = value</c> or, as in redis.conf,
+/// <c>name value</c>. Blank lines and lines that start with <c>#</c> are ignored. <see cref="ValueText"/> describes the
+/// syntax of a value.
 /// </summary>
 internal static class SettingsFile
 {
     private const int BytesMax = 1 << 20;
 
-    /// <summary>What editors and web pages leave around words and nobody sees.</summary>
+    /// <summary>Zero-width characters that editors and text pasted from web pages can leave in a file.</summary>
     private static readonly char[] Invisible = ['\uFEFF', '\u200B', '\u200C', '\u200D', '\u2060'];
 
-    /// <summary>The file's text: UTF-8, or what its byte-order mark says.</summary>
+    /// <summary>Reads the file as UTF-8, unless its byte-order mark specifies another encoding.</summary>
     internal static string Load(string path, string option = "config")
     {
         try
@@ -62,7 +63,7 @@ internal static class SettingsFile
         }
     }
 
-    /// <summary>Gives some settings other values in the file, which is replaced as a whole and keeps its rights.</summary>
+    /// <summary>Updates some settings in the file, which is replaced atomically and keeps its permissions.</summary>
     internal static void Save(string path, IReadOnlyDictionary<string, string> values)
     {
         string text = Load(path);
@@ -72,8 +73,8 @@ internal static class SettingsFile
     }
 
     /// <summary>
-    /// The text with other values for some settings, and all else as it was. A line that gives one of them gets the new value and keeps its comment. Settings without a
-    /// line are added at the end.
+    /// Returns the text with new values for the given settings, and everything else unchanged. An existing line keeps
+    /// its comment, and settings that have no line are appended.
     /// </summary>
     private static string Rewrite(string text, IReadOnlyDictionary<string, string> values)
     {
@@ -82,7 +83,8 @@ internal static class SettingsFile
         string lineEnd = lines.Length > 1 ? EndingOf(lines[0]) : "\n";
         for (int index = 0; index < lines.Length; index++)
         {
-            if (ReadLine(lines[index], out _) is not { } found || SettingTable.Find(found.Name) is not { } setting || !missing.Remove(setting.Name, out string? value))
+            if (ReadLine(lines[index], out _) is not { } found || SettingTable.Find(found.Name) is not { } setting
+                || !missing.Remove(setting.Name, out string? value))
                 continue;
             string comment = found.Text.Comment.Length == 0 ? "" : " " + found.Text.Comment;
             lines[index] = $"{setting.Name} = {ValueText.Write(value)}{comment}{EndingOf(lines[index])}";
@@ -97,7 +99,10 @@ internal static class SettingsFile
 
     private static string EndingOf(string line) => line[line.AsSpan().TrimEnd("\r\n").Length..];
 
-    /// <summary>Null when the line says nothing or, with a problem, cannot be read.</summary>
+    /// <summary>
+    /// Parses one line. Returns null for a blank line or a comment, and also for an invalid line, in which case
+    /// <paramref name="problem"/> is set.
+    /// </summary>
     private static SettingLine? ReadLine(string line, out string problem)
     {
         problem = "";

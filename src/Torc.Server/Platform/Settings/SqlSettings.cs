@@ -2,10 +2,10 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>The port for PostgreSQL's clients, and the limits of SQL there and in TORC.SQL.</summary>
+/// <summary>The port for PostgreSQL clients, and the limits for statements on that port and in TORC.SQL.</summary>
 public static class SqlSettings
 {
-    /// <summary>Of the first node of <c>torc dev</c>: beside PostgreSQL's own.</summary>
+    /// <summary>The SQL port of the first node of <c>torc dev</c>, one above PostgreSQL's default port.</summary>
     public const int DevPort = 5433;
 
     private const string Group = "SQL";

@@ -33,8 +33,11 @@ public static class TelemetrySettings
     internal static Uri? AddressOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "http" or "https", UserInfo: "" } ? address : null;
 
-    /// <summary>As the library reads them: escapes are undone first.</summary>
+    /// <summary>
+    /// Validates a header list. Like the OpenTelemetry SDK, it decodes percent escapes before it splits the list.
+    /// </summary>
     internal static bool AreHeaders(string text) => text.Length == 0 || Array.TrueForAll(Uri.UnescapeDataString(text).Split(','), static pair =>
         pair.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } name, var value]
-        && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.') && value.All(static letter => letter is >= ' ' and <= '~'));
+        && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.')
+        && value.All(static letter => letter is >= ' ' and <= '~'));
 }

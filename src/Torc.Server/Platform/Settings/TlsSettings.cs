@@ -2,13 +2,16 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
-/// <summary>Whether a port takes TLS. <see cref="Same"/> is a word of the settings for single ports only.</summary>
+/// <summary>
+/// Whether a port uses TLS. <see cref="Same"/> is valid only in a per-port setting, and means that the port follows
+/// <c>tls-mode</c>.
+/// </summary>
 public enum TlsMode { Same, Off, Optional, Required }
 
-/// <summary>Whether the other side has to show a certificate.</summary>
+/// <summary>Whether the other side must present a certificate.</summary>
 public enum CertificateRequirement { No, Optional, Yes }
 
-/// <summary>The settings of TLS, and protected mode. Where Redis has the same setting, it has Redis's name.</summary>
+/// <summary>The settings for TLS and protected mode. Settings that also exist in Redis use Redis's names.</summary>
 public static class TlsSettings
 {
     private const string Group = "TLS and protected mode";
@@ -50,21 +53,31 @@ public static class TlsSettings
         with
     { IsLive = true };
 
-    /// <summary>Those from which the TLS policy is made.</summary>
-    internal static IReadOnlyList<Setting> OfPolicy { get; } = [Mode, Clients, Peers, Http, CertificateFile, KeyFile, AuthorityFile, ClientCertificates, HttpCertificates, UserOfCertificate];
+    /// <summary>The settings from which the TLS policy is built.</summary>
+    internal static IReadOnlyList<Setting> OfPolicy { get; } =
+    [
+        Mode, Clients, Peers, Http, CertificateFile, KeyFile, AuthorityFile, ClientCertificates, HttpCertificates,
+        UserOfCertificate
+    ];
 
     public static IReadOnlyList<Setting> All { get; } = [.. OfPolicy, ProtectedMode];
 
-    /// <summary>What counts for a port: never <see cref="TlsMode.Same"/>.</summary>
+    /// <summary>Returns the effective mode of a port, which is never <see cref="TlsMode.Same"/>.</summary>
     internal static TlsMode ModeOf(SettingValues settings, Setting<TlsMode> port) => settings.Get(Deciding(settings, port));
 
-    /// <summary>The port's own setting, or the one for all ports.</summary>
+    /// <summary>Returns the setting that decides a port's mode: the port's own, or <c>tls-mode</c>.</summary>
     internal static Setting<TlsMode> Deciding(SettingValues settings, Setting<TlsMode> port) => settings.Get(port) == TlsMode.Same ? Mode : port;
 
-    private static Setting<TlsMode> ModeOfPort(string name, string meaning) => Choice(Group, name, TlsMode.Same, meaning, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
+    private static Setting<TlsMode> ModeOfPort(string name, string meaning) =>
+        Choice(Group, name, TlsMode.Same, meaning, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
 
-    private static Setting<string> PemFile(string name, string meaning) => Words(Group, name, "", "a PEM file", meaning, static _ => true) with { IsLive = true, IsPath = true };
+    private static Setting<string> PemFile(string name, string meaning) =>
+        Words(Group, name, "", "a PEM file", meaning, static _ => true) with { IsLive = true, IsPath = true };
 
     private static Setting<CertificateRequirement> Demand(string name, string meaning) =>
-        Choice(Group, name, CertificateRequirement.No, meaning, ("no", CertificateRequirement.No), ("optional", CertificateRequirement.Optional), ("yes", CertificateRequirement.Yes)) with { IsLive = true };
+        Choice(Group, name, CertificateRequirement.No, meaning, ("no", CertificateRequirement.No),
+            ("optional", CertificateRequirement.Optional), ("yes", CertificateRequirement.Yes)) with
+        {
+            IsLive = true
+        };
 }

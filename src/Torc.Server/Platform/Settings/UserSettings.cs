@@ -6,7 +6,10 @@ public enum ChannelsChoice { None, All }
 
 public enum HttpAuthChoice { Auto, Yes, No }
 
-/// <summary>Settings about users and the audit. The users themselves are the cluster's, and no setting.</summary>
+/// <summary>
+/// The settings for ACL users and the audit log. The users themselves are not settings, because the cluster stores
+/// them.
+/// </summary>
 public static class UserSettings
 {
     private const string Group = "Users";

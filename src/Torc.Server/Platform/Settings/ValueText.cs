@@ -5,30 +5,34 @@ using System.Text;
 namespace Torc.Server.Platform.Settings;
 
 /// <summary>
-/// A value as a user wrote it in the settings file. White space around it says nothing, <c>#</c> after white space begins a comment, and quotes
-/// enclose what they stand around. In double quotes a backslash begins an escape, as in redis.conf: <c>\" \\ \n \r \t \b \a \xHH</c>; in single quotes
-/// only <c>\'</c> is one.
+/// A value as the user wrote it in the settings file. Surrounding whitespace is ignored, a <c>#</c> after whitespace
+/// starts a comment, and the value can be quoted. Double quotes allow the escapes of redis.conf: <c>\" \\ \n \r \t \b
+/// \a \xHH</c>. Single quotes allow only <c>\'</c>.
 /// </summary>
-/// <param name="Value">What it means.</param>
-/// <param name="AsWritten">All of it, with quotes and comment: what the first version took for the value.</param>
+/// <param name="Value">The parsed value.</param>
+/// <param name="AsWritten">
+/// The raw text with its quotes and comment, which Torc's first release used as the value.
+/// </param>
 internal readonly record struct ValueText(string Value, string AsWritten)
 {
     private const string TypographicQuotes = "“”„‟«»‘’‚‹›";
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>It means what it says without any of that.</summary>
+    /// <summary>Takes the text literally, without interpreting quotes, escapes or comments.</summary>
     internal static ValueText Plain(string text) => new(text, text);
 
     internal bool IsQuoted { get; init; }
 
-    /// <summary>The comment behind the value, from its <c>#</c> on, or empty.</summary>
+    /// <summary>The trailing comment, including its <c>#</c>, or empty.</summary>
     internal string Comment { get; init; } = "";
 
-    /// <summary>Why it is not clear what it means, and how to write it; then <see cref="Value"/> is all of it.</summary>
+    /// <summary>
+    /// The syntax error and how to fix it, or empty. After an error, <see cref="Value"/> is the raw text.
+    /// </summary>
     internal string Problem { get; init; } = "";
 
-    /// <param name="text">What is behind the name of the setting, without white space around it.</param>
-    /// <param name="isAfterSpace">White space is in front of it.</param>
+    /// <param name="text">The trimmed text that follows the setting's name.</param>
+    /// <param name="isAfterSpace">Whether whitespace preceded the text, so that a leading # starts a comment.</param>
     internal static ValueText Read(string text, bool isAfterSpace = true)
     {
         if (text.Length > 0 && text[0] is '"' or '\'')
@@ -43,7 +47,7 @@ internal readonly record struct ValueText(string Value, string AsWritten)
         return Plain(text);
     }
 
-    /// <summary>The shortest text that <see cref="Read"/> takes for this value.</summary>
+    /// <summary>Formats a value so that <see cref="Read"/> parses it back, with quotes only if needed.</summary>
     internal static string Write(string value)
     {
         ValueText bare = Read(value);

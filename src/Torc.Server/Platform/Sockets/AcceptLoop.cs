@@ -5,12 +5,14 @@ using Microsoft.AspNetCore.Connections;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Takes the connections of one port, whoever serves them. It ends when it is closed and for no other reason: what the system refuses now (no descriptor, no
-/// memory, a visitor that left already) it may give a moment later.
+/// Accepts the connections of one port, for any protocol. It stops only when it is closed, because accept errors (no
+/// file descriptor, no memory, a client that has already disconnected) are transient.
 /// </summary>
-/// <param name="listening">A socket that listens.</param>
-/// <param name="door">Whom it takes.</param>
-/// <param name="adopt">Makes a connection of a socket. It calls the action when the socket is closed.</param>
+/// <param name="listening">The listening socket.</param>
+/// <param name="door">Limits the number of open connections.</param>
+/// <param name="adopt">
+/// Wraps a socket in a connection, which must call the given action when the socket is closed.
+/// </param>
 internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<Socket, Action, ConnectionContext> adopt) : IConnectionListener
 {
     private const int PauseMs = 10;
@@ -19,7 +21,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
 
     public EndPoint EndPoint { get; } = listening.LocalEndPoint!;
 
-    /// <summary>The next connection; null when no more are to come.</summary>
+    /// <summary>Returns the next connection, or null if the listener is closed or the call is canceled.</summary>
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
         while (true)
@@ -39,7 +41,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
             }
             catch (SocketException error) when (error.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
             {
-                // It left before it was taken.
+                // The client disconnected before it was accepted.
             }
             catch (Exception error)
             {
@@ -58,7 +60,9 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Null when the visitor left meanwhile.</summary>
+    /// <summary>
+    /// Wraps an accepted socket in a connection. Returns null if the client has already disconnected.
+    /// </summary>
     private ConnectionContext? TryAdopt(Socket visitor)
     {
         try
@@ -69,7 +73,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
         {
             visitor.Dispose();
             door.Leave();
-            if (error is SocketException) // a socket that is over has no addresses
+            if (error is SocketException) // a disconnected socket throws when its addresses are read
                 return null;
             throw;
         }

@@ -3,28 +3,28 @@ using System.Net.Sockets;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// The connections that one kind of visitor may have open at once, over all ports that take them: clients, peers, HTTP. Each open one holds a file descriptor,
-/// and what one kind takes is never another's. Any thread.
+/// Limits the open connections of one kind (clients, peers or HTTP) across all ports that accept them. Each connection
+/// needs a file descriptor, so separate limits keep one kind from starving the others. Thread-safe.
 /// </summary>
-/// <param name="placesMax">Connections at once.</param>
-/// <param name="goodbye">What one more is told before it is closed; may be empty.</param>
+/// <param name="placesMax">The maximum number of open connections.</param>
+/// <param name="goodbye">The bytes sent to a connection over the limit before it is closed. May be empty.</param>
 internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
 {
     private const int UnreadBytesMax = 4_096;
     private int _open;
     private string _problem = "";
 
-    /// <summary>A door for everybody.</summary>
+    /// <summary>A limit that admits every connection.</summary>
     internal static ConnectionLimit Wide { get; } = new(int.MaxValue, []);
 
     internal int PlacesMax => placesMax;
 
     internal int Open => Volatile.Read(ref _open);
 
-    /// <summary>Why connections cannot be accepted just now; empty when they can.</summary>
+    /// <summary>The reason why accepting connections currently fails, or empty.</summary>
     internal string Problem => Volatile.Read(ref _problem);
 
-    /// <summary>False: every place is taken.</summary>
+    /// <summary>Counts a new connection. Returns false if the limit has been reached.</summary>
     internal bool TryEnter()
     {
         if (Interlocked.Increment(ref _open) <= placesMax)
@@ -33,22 +33,22 @@ internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
         return false;
     }
 
-    /// <summary>A connection that entered has given its descriptor back.</summary>
+    /// <summary>Stops counting a connection, after its file descriptor has been closed.</summary>
     internal void Leave() => Interlocked.Decrement(ref _open);
 
-    /// <summary>The system gave a connection, or did not and said why.</summary>
+    /// <summary>Records the error of the latest accept call, or an empty string if it succeeded.</summary>
     internal void Note(string problem)
     {
         if (_problem != problem)
             Volatile.Write(ref _problem, problem);
     }
 
-    /// <summary>Says goodbye and closes, without waiting for anything.</summary>
+    /// <summary>Sends the rejection message and closes the socket, without blocking.</summary>
     internal void TurnAway(Socket visitor)
     {
         try
         {
-            // With unread input the system would tell the visitor to forget what it was sent.
+            // Closing with unread input would send a TCP reset, and the client could lose the message.
             if (visitor.Available > 0)
                 visitor.Receive(new byte[Math.Min(visitor.Available, UnreadBytesMax)]);
             if (goodbye.Length > 0)
@@ -57,7 +57,7 @@ internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
         }
         catch (SocketException)
         {
-            // It left before it was told.
+            // The client has already disconnected.
         }
         visitor.Dispose();
     }

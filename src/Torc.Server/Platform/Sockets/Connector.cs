@@ -5,8 +5,9 @@ using System.Runtime.InteropServices;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Connects sockets that an event loop will own. Not by <see cref="Socket.ConnectAsync(string, int)"/>: that leaves the socket with the
-/// runtime's own poller for good, which then wakes, and wakes a thread of the pool, for every byte that the loop receives.
+/// Connects sockets that an event loop will own. It avoids <see cref="Socket.ConnectAsync(string, int)"/>, which
+/// registers the socket permanently with the runtime's poller. That poller and a thread-pool thread would then wake up
+/// whenever the loop receives data.
 /// </summary>
 internal static class Connector
 {
@@ -35,7 +36,7 @@ internal static class Connector
     private static unsafe Socket Begin(IPEndPoint endpoint)
     {
         SocketAddress address = endpoint.Serialize();
-        // The first two bytes are the system's number of the address family.
+        // The first two bytes of struct sockaddr hold the native address family.
         int family = MemoryMarshal.Read<ushort>(address.Buffer.Span);
         int descriptor = Epoll.CreateSocket(family, StreamType | Epoll.NonBlocking | Epoll.CloseOnExecute, 0);
         if (descriptor < 0)

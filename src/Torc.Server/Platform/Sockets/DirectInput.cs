@@ -2,13 +2,19 @@ using Torc.Server.Platform.Disks;
 
 namespace Torc.Server.Platform.Sockets;
 
-/// <summary>Reads sockets by calls of their own, all into the same memory: what one leaves unread is copied or kept by it.</summary>
+/// <summary>
+/// Reads sockets with plain recv calls into one shared buffer. A socket that does not consume all of its input either
+/// copies the rest or takes ownership of the buffer.
+/// </summary>
 internal sealed unsafe class DirectInput
 {
     private const int ReadBytesMax = 64 * 1024;
     private byte[] _bytes = NewBytes();
 
-    /// <summary>Hands to the socket what is there, or its end. False: nothing yet.</summary>
+    /// <summary>
+    /// Delivers the available input, an error or the end of the stream to the socket. Returns false if there is nothing
+    /// to read yet.
+    /// </summary>
     internal bool TryRead(LoopSocket socket)
     {
         nint received;

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// The calls of the C library that wait for many sockets, and those sockets' own, on 64-bit Linux; see epoll(7) and timerfd_create(2). Numbers are those of
-/// x86-64 and arm64 Linux, which agree for everything named here but the layout of an event.
+/// The libc functions for polling and socket I/O on 64-bit Linux; see epoll(7) and timerfd_create(2). The constants are
+/// the same on x86-64 and arm64, and only the layout of struct epoll_event differs.
 /// </summary>
 internal static unsafe partial class Epoll
 {
@@ -23,7 +23,7 @@ internal static unsafe partial class Epoll
     internal const int DontWait = 0x40;
     internal const int NoSignal = 0x4000;
 
-    /// <summary>Bytes of struct epoll_event: packed on x86-64 only.</summary>
+    /// <summary>The size of struct epoll_event, which is packed only on x86-64.</summary>
     internal static readonly int EventBytes = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 12 : 16;
 
     private static readonly int DataOffset = EventBytes - sizeof(ulong);

@@ -3,8 +3,8 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Sockets served by epoll, level-triggered: it says which are ready, and each is read and written by a call of its own. For systems that do not
-/// allow io_uring; see <see cref="RingQueue"/>.
+/// Socket I/O with level-triggered epoll, which needs a separate system call for each read and write. This is the
+/// fallback for systems that do not allow io_uring; see <see cref="RingQueue"/>.
 /// </summary>
 internal sealed unsafe class EpollQueue : ISocketQueue
 {
@@ -39,17 +39,17 @@ internal sealed unsafe class EpollQueue : ISocketQueue
                 ulong data = Epoll.DataOf(happening);
                 if (data == WakeUpData)
                     _loop.OnWakeUp();
-                else if (_sockets[(int)(uint)data] is { } socket && socket.Registration == data) // not a late event of its predecessor in the slot
+                else if (_sockets[(int)(uint)data] is { } socket && socket.Registration == data) // skips stale events
                     OnEvents(socket, Epoll.EventsOf(happening));
                 _loop.CutRound();
             }
         }
     }
 
-    /// <summary>Interest in input stays while one read follows the other.</summary>
+    /// <summary>Registers interest in input. The registration persists across consecutive reads.</summary>
     public void Receive(LoopSocket socket) => Want(socket, Epoll.Readable);
 
-    /// <summary>Nothing is saved by sending later.</summary>
+    /// <summary>Always returns false, because deferring a send saves no system call with epoll.</summary>
     public bool TrySend(LoopSocket socket, ReadOnlySpan<byte> bytes) => false;
 
     public void Submit()
@@ -78,7 +78,7 @@ internal sealed unsafe class EpollQueue : ISocketQueue
             if (socket.IsReceiving)
                 _input.TryRead(socket);
             else if ((events & ended) != 0)
-                Forget(socket); // An end is reported without being asked for: the socket leaves epoll until somebody asks.
+                Forget(socket); // epoll always reports hangups, so deregister until the next read or write.
             else
                 SetInterest(socket, socket.Interest & ~Epoll.Readable);
         }

@@ -4,7 +4,7 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Platform.Sockets;
 
-/// <summary>Work that a loop does once for everything that its sockets brought in one round.</summary>
+/// <summary>Work that an event loop runs once for all the input of one round (one iteration of the loop).</summary>
 internal interface IRoundWork
 {
     void RunInRound();
@@ -17,17 +17,21 @@ internal interface IStagedWork : IRoundWork
 }
 
 /// <summary>
-/// One thread that waits for many sockets (<see cref="ISocketQueue"/>) and runs what they bring itself: bytes go from the socket
-/// through session and shard and back without a change of thread. One round is: read every ready socket, then run the shards
-/// that got work, then write their logs, then write to every connection that has output. So the commands of all ready connections make one
-/// batch, and each log and each peer and each client gets one write in a round.
+/// A thread that waits for many sockets (<see cref="ISocketQueue"/>) and processes their input itself, so a request
+/// goes from the socket through its session and shard and back without switching threads.
+/// Each iteration, called a round, reads every ready socket, runs the shards that have work, writes their logs, and
+/// flushes every connection that has output. One run of a shard is called a turn. The commands of all ready connections
+/// thus form one batch, and each log, peer and client gets one write per round.
 /// </summary>
 /// <remarks>
-/// Nothing on a loop may wait. Sockets are closed by their loop only, so that no event is taken for a socket's successor.
+/// Code on a loop must never block. Only the owning loop closes a socket, so that an event is never attributed to a
+/// later socket with the same file descriptor.
 /// </remarks>
 internal sealed class EventLoop : IDisposable
 {
-    /// <summary>At this many commands per shard, the shards run while the requests are still cached.</summary>
+    /// <summary>
+    /// At this many commands per shard, the shards run early, while the requests are still in the CPU cache.
+    /// </summary>
     private const int CommandsPerTurnMax = 64;
 
     /// <summary>A round ends after this many commands, so that clients get their replies sooner.</summary>
@@ -40,8 +44,8 @@ internal sealed class EventLoop : IDisposable
     private const long BlockedMicrosMax = 50;
 
     /// <summary>
-    /// What a turn brings may bring another turn, and so on: a walk over all keys is millions of them. After so long the rest is for the next round, behind what
-    /// the sockets have brought meanwhile.
+    /// The time after which the remaining turns are deferred to the next round, behind new socket input. A turn can
+    /// schedule another turn, and a scan of all keys takes millions of them.
     /// </summary>
     private const long RoundMicrosMax = 1_000;
 
@@ -70,10 +74,12 @@ internal sealed class EventLoop : IDisposable
     private ISocketQueue? _queue;
     private volatile bool _stopping;
 
-    /// <param name="index">For the name of its thread.</param>
-    /// <param name="clock">The time.</param>
-    /// <param name="ringBuffers">Input buffers for io_uring, a power of two; 0: epoll, though the system may allow it.</param>
-    /// <param name="fail">Is told what ended the loop, which is a bug or the system's end.</param>
+    /// <param name="index">The loop's number, which is used in its thread name.</param>
+    /// <param name="clock">Returns the current time.</param>
+    /// <param name="ringBuffers">The number of io_uring input buffers, a power of two. 0 forces epoll.</param>
+    /// <param name="fail">
+    /// Receives the exception that stopped the loop, which means a bug or a fatal system error.
+    /// </param>
     internal EventLoop(int index, Func<Instant> clock, int ringBuffers, Action<Exception> fail)
     {
         _ringBuffers = ringBuffers;
@@ -83,42 +89,42 @@ internal sealed class EventLoop : IDisposable
         _thread = new Thread(Run) { IsBackground = true, Name = $"event loop {index}" };
     }
 
-    /// <summary>The loop whose thread this is, or null.</summary>
+    /// <summary>The loop that runs on the calling thread, or null.</summary>
     internal static EventLoop? Current => _current;
 
     /// <summary>On an event loop, the time at which its round began; on any other thread, the current time.</summary>
     internal static Instant RoundNow => Current?.Now ?? HostClock.Now;
 
-    /// <summary>When the round began.</summary>
+    /// <summary>The time at which the current round began.</summary>
     internal Instant Now { get; private set; }
 
-    /// <summary>On the loop's thread: what serves its sockets.</summary>
+    /// <summary>The I/O backend, io_uring or epoll. Use it only on the loop's thread.</summary>
     internal ISocketQueue Queue => _queue!;
 
     internal InputBacklog Backlog { get; } = new();
 
     internal bool UsesRing => _queue is RingQueue;
 
-    /// <summary>Returns when it runs.</summary>
+    /// <summary>Starts the loop's thread, and waits until it is running.</summary>
     internal void Start()
     {
         _thread.Start();
         _started.Wait();
     }
 
-    /// <summary>Runs work on the loop's thread soon, perhaps only once for several posts. From any thread.</summary>
+    /// <summary>Schedules work on the loop's thread. Repeated posts may be merged. Thread-safe.</summary>
     internal void Post(IRoundWork work)
     {
         _posted.Enqueue(work);
         WakeUpSoon();
     }
 
-    /// <summary>Runs an action on the loop's thread soon: for what is rare.</summary>
+    /// <summary>Schedules an action on the loop's thread. It allocates, so use it only for infrequent work.</summary>
     internal void Post(Action work) => Post(new PostedAction(work));
 
     /// <summary>
-    /// On the loop's thread: a shard has work of some commands; it gets one turn for what the round brings, or for each part of
-    /// that when much comes together.
+    /// Schedules a turn for a shard that has received commands. The shard gets one turn per round, or several if the
+    /// round has many commands. Loop thread only.
     /// </summary>
     internal void RunTurnInRound(IRoundWork shard, int commands)
     {
@@ -137,30 +143,41 @@ internal sealed class EventLoop : IDisposable
             _staged.Add(work);
     }
 
-    /// <summary>On the loop's thread: a log is to be written when all turns of the round have run, before what they answered is sent.</summary>
+    /// <summary>
+    /// Schedules a log write after all turns of this round, and before their replies are sent. Loop thread only.
+    /// </summary>
     internal void WriteLogInRound(IRoundWork log)
     {
         if (!_logs.Contains(log))
             _logs.Add(log);
     }
 
-    /// <summary>On the loop's thread: whether a log is to be written in this round already, with all that is appended until then.</summary>
+    /// <summary>
+    /// Whether a write of the log is already scheduled in this round. That write includes everything appended before it
+    /// runs. Loop thread only.
+    /// </summary>
     internal bool WillWriteLog(IRoundWork log) => _logs.Contains(log);
 
-    /// <summary>On the loop's thread, once a round for each sender: output is written when all turns of the round have run.</summary>
+    /// <summary>
+    /// Schedules a flush after all turns of this round. Call it on the loop's thread, at most once per round for each
+    /// sender.
+    /// </summary>
     internal void FlushInRound(IRoundWork sender) => _flushes.Add(sender);
 
-    /// <summary>From its queue: something happened.</summary>
+    /// <summary>Called by the socket queue when its wait ends.</summary>
     internal void BeginRound() => Now = _clock();
 
-    /// <summary>From its queue: another thread has work for the loop.</summary>
+    /// <summary>Called by the socket queue when the wake-up event is signaled, for example by a post.</summary>
     internal void OnWakeUp()
     {
         _wakeUp.Clear();
         Interlocked.Exchange(ref _wokenUp, 0);
     }
 
-    /// <summary>From its queue, after each socket: runs what came so far when that is much. True: clients were written to.</summary>
+    /// <summary>
+    /// Called after each socket event to run the accumulated work early if there is enough of it. Returns true if it
+    /// also flushed the connections.
+    /// </summary>
     internal bool CutRound()
     {
         if (_commands < CommandsPerRoundMax)
@@ -192,7 +209,9 @@ internal sealed class EventLoop : IDisposable
         _current = this;
         try
         {
-            using ISocketQueue queue = (_ringBuffers > 0 ? RingQueue.TryOpen(this, _ringBuffers, _wakeUp.Descriptor) : null) ?? (ISocketQueue)new EpollQueue(this, _wakeUp.Descriptor);
+            using ISocketQueue queue =
+                (_ringBuffers > 0 ? RingQueue.TryOpen(this, _ringBuffers, _wakeUp.Descriptor) : null)
+                ?? (ISocketQueue)new EpollQueue(this, _wakeUp.Descriptor);
             using var backlogTimer = new Timer(_ => WakeUpSoon());
             _queue = queue;
             _started.Set();
@@ -223,7 +242,7 @@ internal sealed class EventLoop : IDisposable
     /// </summary>
     private void RunPosted()
     {
-        // What is posted meanwhile wakes the loop up again.
+        // Work that is posted during this call can wait, because it wakes the loop again.
         for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out IRoundWork? work); left--)
         {
             int compared = Math.Min(_taken.Count, RepeatsComparedMax);
@@ -239,7 +258,10 @@ internal sealed class EventLoop : IDisposable
         _taken.Clear();
     }
 
-    /// <summary>Turns first, and what they bring; then the logs, and what that lets go; then the connections. A write that finishes at once brings no turn.</summary>
+    /// <summary>
+    /// Runs the pending turns and any that they schedule, then the log writes and the work that they release, and
+    /// finally the connection flushes. A write that completes synchronously schedules no turn.
+    /// </summary>
     private void RunDeferred()
     {
         _commands = 0;
@@ -268,7 +290,7 @@ internal sealed class EventLoop : IDisposable
         }
     }
 
-    /// <summary>The next wait for sockets ends at once.</summary>
+    /// <summary>Makes the next wait for sockets return immediately.</summary>
     private void WakeUpSoon()
     {
         if (Interlocked.Exchange(ref _wokenUp, 1) == 0)
@@ -316,7 +338,7 @@ internal sealed class EventLoop : IDisposable
         _staged.Clear();
     }
 
-    /// <summary>What is added meanwhile is for the next time.</summary>
+    /// <summary>Runs the work in a list. Work that is added during the call waits for the next call.</summary>
     private void RunAll(ref List<IRoundWork> due)
     {
         (due, _running) = (_running, due);

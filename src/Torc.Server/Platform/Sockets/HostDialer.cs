@@ -11,7 +11,7 @@ using System.Net.Sockets;
 
 namespace Torc.Server.Platform.Sockets;
 
-/// <summary>Any thread may use it. A failure is a <see cref="SocketException"/>.</summary>
+/// <summary>Opens TCP connections, and throws <see cref="SocketException"/> on failure. Thread-safe.</summary>
 /// <param name="lookUp">Returns the addresses of a host name.</param>
 internal sealed class HostDialer(Func<string, Task<IPAddress[]>> lookUp)
 {

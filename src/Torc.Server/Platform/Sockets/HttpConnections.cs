@@ -5,15 +5,16 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Torc.Server.Platform.Sockets;
 
-/// <summary>The address of the HTTP port, with the socket that listens there already.</summary>
+/// <summary>An endpoint of the HTTP port, with the socket that is already listening on it.</summary>
 internal sealed class HttpEndPoint(IPEndPoint at, Socket listening) : IPEndPoint(at.Address, at.Port)
 {
     internal Socket Listening => listening;
 }
 
 /// <summary>
-/// The connections of the HTTP port, on Kestrel's own transport. One more than there are places for ends the oldest: a request takes milliseconds here, so the
-/// oldest is idle or a watcher that will come back, and a probe always gets in.
+/// The connections of the HTTP port, which use Kestrel's own transport. At the limit, a new connection evicts the
+/// oldest, so that a health probe is always served. Requests take milliseconds, so the oldest connection is either idle
+/// or a watch stream whose client will reconnect.
 /// </summary>
 internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
@@ -21,7 +22,9 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
     private readonly SocketConnectionContextFactory _sockets = new(new SocketConnectionFactoryOptions(), log);
     private readonly LinkedList<ConnectionContext> _open = [];
 
-    /// <summary>Twice the places: those that were ended need a moment.</summary>
+    /// <summary>
+    /// The hard limit. It is twice the nominal limit, because evicted connections take time to close.
+    /// </summary>
     internal ConnectionLimit Door { get; } = new(2 * placesMax, Busy);
 
     internal int PlacesMax => placesMax;
@@ -29,9 +32,13 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
     public bool CanBind(EndPoint endpoint) => endpoint is HttpEndPoint;
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        ValueTask.FromResult<IConnectionListener>(new AcceptLoop(((HttpEndPoint)endpoint).Listening, Door, (socket, closed) => new Connection(_sockets.Create(socket), closed)));
+        ValueTask.FromResult<IConnectionListener>(new AcceptLoop(
+            ((HttpEndPoint)endpoint).Listening, Door,
+            (socket, closed) => new Connection(_sockets.Create(socket), closed)));
 
-    /// <summary>Around all that is done for a connection.</summary>
+    /// <summary>
+    /// Connection middleware that tracks a connection while it is served, and evicts the oldest at the limit.
+    /// </summary>
     internal async Task Serve(ConnectionContext connection, ConnectionDelegate next)
     {
         LinkedListNode<ConnectionContext> place;
@@ -60,7 +67,7 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
         }
     }
 
-    /// <summary>Tells when the connection's socket is closed.</summary>
+    /// <summary>Wraps a connection to invoke a callback after its socket is closed.</summary>
     private sealed class Connection(ConnectionContext inner, Action closed) : ConnectionContext
     {
         public override string ConnectionId { get => inner.ConnectionId; set => inner.ConnectionId = value; }

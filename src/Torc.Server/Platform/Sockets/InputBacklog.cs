@@ -30,7 +30,7 @@ internal sealed class InputBacklog
 
     internal void Add(Action resume) => _waiting.Enqueue(resume);
 
-    /// <summary>A connection begins its turn.</summary>
+    /// <summary>Records that a connection has begun its turn.</summary>
     /// <param name="countInFlight">Returns the number of the connection's unanswered commands.</param>
     /// <param name="inFlightMax">Turns pause when the connections of recent turns have this many together.</param>
     internal void OnTurn(Func<int> countInFlight, int inFlightMax)

@@ -3,18 +3,21 @@ using System.IO.Pipelines;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// The end of a connection whose last word must arrive. A socket that is closed with unread input makes the system tell the other side to forget what it was
-/// sent; so this side stops sending, and takes what still comes, without keeping it, until the other side closes or a limit is met.
+/// Closes a connection without losing its final message. Closing a socket that has unread input sends a TCP reset,
+/// which can make the other side discard data. This class therefore shuts down the output, and discards input until the
+/// other side closes or a time or size limit is reached.
 /// </summary>
 internal static class LingeringClose
 {
     private const long UnreadBytesMax = 256L << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>It is how a read or a write tells that the connection is over.</summary>
+    /// <summary>Whether an exception from a read or a write means that the connection has closed.</summary>
     internal static bool IsGone(Exception error) => error is IOException or OperationCanceledException or InvalidOperationException;
 
-    /// <summary>To a connection that is not taken, and has been sent nothing else.</summary>
+    /// <summary>
+    /// Sends a final message to a rejected connection that has had no other output, and then closes it.
+    /// </summary>
     internal static async Task Say(IDuplexPipe connection, byte[] lastWords)
     {
         try
@@ -24,11 +27,11 @@ internal static class LingeringClose
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException)
         {
-            // It left before it was told.
+            // The client has already disconnected.
         }
     }
 
-    /// <summary>Everything was sent.</summary>
+    /// <summary>Shuts down the output and drains the input. All output must have been flushed.</summary>
     internal static async Task Say(IDuplexPipe connection)
     {
         await connection.Output.CompleteAsync();
@@ -46,7 +49,7 @@ internal static class LingeringClose
         }
         catch (Exception over) when (IsGone(over))
         {
-            // It is gone, or had its time.
+            // The client disconnected, or the timeout expired.
         }
     }
 }

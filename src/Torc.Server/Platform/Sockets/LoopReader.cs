@@ -7,9 +7,9 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// The input of a connection. It comes in a buffer that the loop's sockets share, and who waits is called from the loop itself;
-/// what it leaves unread is copied to a buffer of the connection's own. While nobody waits nothing is asked for, so
-/// that the network holds back a client that sends faster than it is served.
+/// The input side of a connection on an event loop. Data arrives in a buffer that the loop's sockets share, and the
+/// pending read completes inline on the loop's thread. Unconsumed bytes are copied to a private buffer. The socket is
+/// read only while a read is pending, so TCP flow control throttles a client that sends faster than it is served.
 /// </summary>
 internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSource<ReadResult>
 {
@@ -95,18 +95,18 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
             ReleaseBuffer();
     }
 
-    /// <summary>From any thread: whatever the network says from now on, the reader is told this.</summary>
+    /// <summary>Makes all further reads fail with this exception, even if more data arrives. Thread-safe.</summary>
     internal void FailNext(Exception why)
     {
         lock (_gate)
             _error ??= why;
     }
 
-    /// <summary>On the loop: input is here, and who waits for it is called.</summary>
-    /// <param name="bytes">Has the input.</param>
-    /// <param name="start">Where it begins.</param>
-    /// <param name="received">Its length; 0 when the other side will send no more; an error number below 0.</param>
-    /// <returns>True: the array is the reader's from now on.</returns>
+    /// <summary>Delivers received data, and completes the pending read. Loop thread only.</summary>
+    /// <param name="bytes">The buffer that holds the data.</param>
+    /// <param name="start">The offset of the data.</param>
+    /// <param name="received">The length of the data, 0 at the end of the stream, or a negated errno.</param>
+    /// <returns>True if the reader has taken ownership of the array.</returns>
     internal bool OnReceived(byte[] bytes, int start, int received)
     {
         if (received < 0 || Volatile.Read(ref _error) is not null)
@@ -121,7 +121,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
             _isEnded = received == 0;
             if (!_isWaiting)
             {
-                // The read was cancelled meanwhile, and its reader may be looking at what was unread.
+                // The read was canceled, and its caller may still be using the buffer, so keep this data aside.
                 _early = new ArraySegment<byte>(bytes, start, received);
                 return received > 0;
             }
@@ -132,14 +132,16 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
         _source.SetResult(result);
         lock (_gate)
         {
-            bool isStillRead = _isShared && _bytes == bytes; // Who was called went elsewhere with it.
+            bool isStillRead = _isShared && _bytes == bytes; // The consumer has not called AdvanceTo yet.
             if (isStillRead)
                 _isShared = false;
             return isStillRead;
         }
     }
 
-    /// <summary>On the loop: the connection is over; who waits, or reads next, is told why.</summary>
+    /// <summary>
+    /// Fails the pending read and all later reads, because the connection has ended. Loop thread only.
+    /// </summary>
     internal void Fail(Exception why)
     {
         bool wasWaiting;
@@ -182,7 +184,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
         _early = default;
     }
 
-    /// <summary>Nobody reads the buffer now.</summary>
+    /// <summary>Appends received data. The consumer must not be using the buffer.</summary>
     private void Add(byte[] bytes, int start, int count)
     {
         _isAllExamined = false;

@@ -4,8 +4,9 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// A connected socket on its loop: its two directions, and whether something is asked for. The loop's thread moves its bytes, except what other threads send
-/// themselves. The loop closes the socket, after its writer has ended: a later call could reach a descriptor that belongs to another socket by then.
+/// A connected socket that belongs to an event loop, with its reader, writer and I/O state. The loop's thread does all
+/// I/O, except that other threads can send directly. The loop closes the socket only after it has stopped the writer,
+/// because a later send could reach a file descriptor that has been reused.
 /// </summary>
 internal sealed class LoopSocket : IConnectionSocketFeature
 {
@@ -33,19 +34,21 @@ internal sealed class LoopSocket : IConnectionSocketFeature
 
     internal LoopWriter Writer { get; }
 
-    /// <summary>On the loop: its descriptor may be somebody else's by now.</summary>
+    /// <summary>Whether the socket is closed, so that its descriptor may have been reused. Loop thread only.</summary>
     internal bool IsClosed { get; private set; }
 
-    /// <summary>On the loop: input was asked for and has not come yet.</summary>
+    /// <summary>Whether a receive is pending. Loop thread only.</summary>
     internal bool IsReceiving { get; private set; }
 
-    /// <summary>For <see cref="EpollQueue"/>: what this socket's events carry, or 0 while it is not registered.</summary>
+    /// <summary>
+    /// The user data of this socket's events in <see cref="EpollQueue"/>, or 0 if it is not registered.
+    /// </summary>
     internal ulong Registration { get; set; }
 
-    /// <summary>For <see cref="EpollQueue"/>: the events that it is registered for.</summary>
+    /// <summary>The events for which <see cref="EpollQueue"/> has registered this socket.</summary>
     internal uint Interest { get; set; }
 
-    /// <summary>From any thread: the reader wants input.</summary>
+    /// <summary>Requests more input for the reader. Thread-safe.</summary>
     internal void Receive()
     {
         if (IsOnLoop)
@@ -54,17 +57,19 @@ internal sealed class LoopSocket : IConnectionSocketFeature
             _loop.Post(ReceiveNow);
     }
 
-    /// <summary>On the loop: see <see cref="LoopReader.OnReceived"/>.</summary>
+    /// <summary>Passes received data to <see cref="LoopReader.OnReceived"/>. Loop thread only.</summary>
     internal bool OnReceived(byte[] bytes, int start, int received)
     {
         IsReceiving = false;
         return Reader.OnReceived(bytes, start, received);
     }
 
-    /// <summary>From any thread: <see cref="ISocketQueue.TrySend"/>, which is for the loop's thread only.</summary>
+    /// <summary>
+    /// Calls <see cref="ISocketQueue.TrySend"/> on the loop's thread, and returns false on any other thread.
+    /// </summary>
     internal bool TrySend(ReadOnlySpan<byte> bytes) => IsOnLoop && _loop.Queue.TrySend(this, bytes);
 
-    /// <summary>From any thread: the writer waits for the network to take more.</summary>
+    /// <summary>Asks the loop to notify the writer when the socket becomes writable. Thread-safe.</summary>
     internal void AwaitWritable()
     {
         if (IsOnLoop)
@@ -73,10 +78,10 @@ internal sealed class LoopSocket : IConnectionSocketFeature
             _loop.Post(AwaitWritableNow);
     }
 
-    /// <summary>From any thread: runs something on the loop, soon.</summary>
+    /// <summary>Schedules an action on this socket's loop. Thread-safe.</summary>
     internal void Post(Action work) => _loop.Post(work);
 
-    /// <summary>From any thread: both directions end now, what waits to be sent is dropped.</summary>
+    /// <summary>Shuts down both directions immediately, and discards unsent output. Thread-safe.</summary>
     internal void Abort(Exception why)
     {
         Reader.FailNext(why);
@@ -85,17 +90,19 @@ internal sealed class LoopSocket : IConnectionSocketFeature
         Writer.End();
     }
 
-    /// <summary>From any thread: says goodbye and gives the descriptor back.</summary>
+    /// <summary>Shuts the socket down, and has the loop close its descriptor. Thread-safe.</summary>
     internal void Close()
     {
         Shutdown();
         _loop.Post(CloseNow);
     }
 
-    /// <summary>From any thread: the other side is told that it is over, and so is who waits for this socket.</summary>
+    /// <summary>
+    /// Shuts down both directions, which notifies the other side and completes pending I/O. Thread-safe.
+    /// </summary>
     internal void Shutdown() => Shutdown(SocketShutdown.Both);
 
-    /// <summary>From any thread: the other side is told that nothing more will come; it may still send.</summary>
+    /// <summary>Shuts down the output. The other side can still send. Thread-safe.</summary>
     internal void EndOutput() => Shutdown(SocketShutdown.Send);
 
     private void Shutdown(SocketShutdown directions)
@@ -106,7 +113,7 @@ internal sealed class LoopSocket : IConnectionSocketFeature
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
-            // It is over already.
+            // The socket is already disconnected or closed.
         }
     }
 

@@ -8,10 +8,10 @@ using Torc.Base;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>An address that is served by event loops, not by the transport that HTTP uses.</summary>
-/// <param name="address">Of this machine.</param>
-/// <param name="port">0 for any.</param>
-/// <param name="listening">A socket that listens there already, or null.</param>
-/// <param name="door">Whom it takes; null: everybody.</param>
+/// <param name="address">The local address.</param>
+/// <param name="port">The port, or 0 for any free port.</param>
+/// <param name="listening">A socket that is already listening on this endpoint, or null.</param>
+/// <param name="door">The connection limit, or null for no limit.</param>
 internal sealed class LoopEndPoint(IPAddress address, int port, Socket? listening = null, ConnectionLimit? door = null) : IPEndPoint(address, port)
 {
     internal Socket? Listening => listening;
@@ -20,8 +20,9 @@ internal sealed class LoopEndPoint(IPAddress address, int port, Socket? listenin
 }
 
 /// <summary>
-/// Kestrel's transport for clients and peers: connections are spread over the event loops in turn. HTTP keeps Kestrel's own
-/// transport, so that no request of it runs on a loop; TLS is a layer of Kestrel's between this and the handler.
+/// The Kestrel transport for clients and peers, which assigns connections to the event loops round-robin. HTTP uses
+/// Kestrel's default transport, so that HTTP requests never run on a loop. TLS is middleware between this transport and
+/// the connection handler.
 /// </summary>
 internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionListenerFactorySelector, IDisposable
 {
@@ -38,10 +39,10 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
         }
     }
 
-    /// <summary>Sockets are served by io_uring, not by epoll.</summary>
+    /// <summary>Whether the loops use io_uring instead of epoll.</summary>
     internal bool UsesRing => _loops[0].UsesRing;
 
-    /// <summary>The loop that is home to the shard of this index.</summary>
+    /// <summary>Returns the loop to which a shard is assigned.</summary>
     internal EventLoop LoopFor(int shard) => _loops[shard % _loops.Length];
 
     public bool CanBind(EndPoint endpoint) => endpoint is LoopEndPoint;
@@ -71,8 +72,8 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     /// <summary>Takes over a connected socket.</summary>
     internal ConnectionContext Adopt(Socket socket) => Adopt(socket, static () => { });
 
-    /// <param name="socket">Connected.</param>
-    /// <param name="closed">Is called when its descriptor has been given back.</param>
+    /// <param name="socket">A connected socket.</param>
+    /// <param name="closed">Called after the socket's descriptor has been closed.</param>
     private LoopConnection Adopt(Socket socket, Action closed)
     {
         uint next = (uint)Interlocked.Increment(ref _next);

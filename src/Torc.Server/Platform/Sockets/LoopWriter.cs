@@ -6,8 +6,10 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// The output of a connection. A flush completes when the network has everything. A small one on the loop is sent with all others of the round, and completes at the
-/// beginning of the next. Any other is sent at once on the caller's thread; the loop sends the rest when the network takes more.
+/// The output side of a connection on an event loop. A flush completes when the kernel has accepted all of its bytes.
+/// With io_uring, a small flush on the loop's thread is batched with the others of that loop iteration, and completes
+/// at the start of the next. Any other flush sends immediately on the caller's thread, and the loop sends the remainder
+/// when the socket becomes writable.
 /// </summary>
 internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSource<FlushResult>
 {
@@ -63,16 +65,19 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
 
     public override void CancelPendingFlush()
     {
-        // Nothing here waits for a flush without end: an abort ends it.
+        // Cancellation is not needed, because aborting the connection completes a pending flush.
     }
 
-    /// <summary>Nothing more will be written: the other side sees the end behind what was flushed. The connection is closed by its own dispose.</summary>
+    /// <summary>
+    /// Shuts down the output, so the other side sees the end of the stream after the flushed data. The socket stays
+    /// open until the connection is disposed.
+    /// </summary>
     public override void Complete(Exception? exception = null) => socket.EndOutput();
 
-    /// <summary>Something waits to be sent.</summary>
+    /// <summary>Whether a flush is pending.</summary>
     internal bool IsFlushing => Volatile.Read(ref _isFlushing);
 
-    /// <summary>On the loop: the network takes more.</summary>
+    /// <summary>Continues the pending flush when the socket becomes writable. Loop thread only.</summary>
     internal void OnWritable()
     {
         bool goesOn;
@@ -88,7 +93,10 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
             _source.SetResult(_isEnded ? Over : Sent);
     }
 
-    /// <summary>On the loop: the network has what <see cref="LoopSocket.TrySend"/> took; or it broke, and the reader is told why.</summary>
+    /// <summary>
+    /// Completes a send that <see cref="LoopSocket.TrySend"/> queued. If the send failed, the socket is shut down, so
+    /// that the reader notices. Loop thread only.
+    /// </summary>
     internal void OnSent(bool isWhole)
     {
         if (!isWhole)
@@ -103,7 +111,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
         _source.SetResult(_isEnded ? Over : Sent);
     }
 
-    /// <summary>From any thread: nothing is sent any more.</summary>
+    /// <summary>Stops all sending, and completes the pending flush. Thread-safe.</summary>
     internal void End()
     {
         bool wasFlushing;
@@ -113,7 +121,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
             wasFlushing = _isFlushing;
             _isFlushing = false;
             if (wasFlushing)
-                Release(); // Otherwise somebody may be writing into it just now.
+                Release(); // Without a pending flush, another thread may still be writing to the buffer.
         }
         if (wasFlushing)
             _source.SetResult(Over);
@@ -146,7 +154,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
         }
     }
 
-    /// <summary>True when everything is with the network.</summary>
+    /// <summary>Sends as much as possible without blocking. Returns true if everything was sent.</summary>
     private unsafe bool SendAll()
     {
         while (_sent < _length)
@@ -166,7 +174,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
                 case Libc.WouldBlock:
                     return false;
                 default:
-                    // The reading side learns why.
+                    // The connection is broken, which the reader will report.
                     _isEnded = true;
                     Release();
                     return false;

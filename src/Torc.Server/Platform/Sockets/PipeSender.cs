@@ -6,22 +6,29 @@ using Torc.Server.Platform.Runtime;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Sends bytes in order over one connection, from any thread, without ever waiting. While the connection takes bytes as they come, they go straight to its pipe.
-/// Otherwise they gather here, and over a limit the connection is ended. So a peer that does not read costs a bounded amount of memory and nobody's time. On an event
-/// loop everything that one round sends leaves in one write, at the round's end.
+/// Sends bytes in order over one connection, from any thread and without blocking. While the connection keeps up, the
+/// bytes go straight to its pipe. Otherwise they are buffered here, and the connection is closed if the buffer exceeds
+/// a limit. A peer that does not read therefore costs bounded memory and blocks no thread. On an event loop, the output
+/// of one round (loop iteration) is sent in one write at the end of the round.
 /// </summary>
 /// <param name="pipe">The output of the connection.</param>
-/// <param name="waitingBytesMax">What may gather.</param>
-/// <param name="end">Ends the connection, and is told why.</param>
-/// <param name="caughtUp">Is called when the connection is not behind any more (<see cref="IsBehind"/>), from any thread and under any lock of the caller's.</param>
+/// <param name="waitingBytesMax">The maximum number of buffered bytes.</param>
+/// <param name="end">Closes the connection with the given reason.</param>
+/// <param name="caughtUp">
+/// Called when <see cref="IsBehind"/> becomes false. It can run on any thread, and while that thread holds its own
+/// locks.
+/// </param>
 internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<string> end, Action? caughtUp = null) : IRoundWork, IDisposable
 {
     internal const long BehindBytesDefault = 1 << 20;
 
-    /// <summary>A round that sends more than this to one connection begins to send before its end.</summary>
+    /// <summary>If a round sends more than this to one connection, the flush starts before the round ends.</summary>
     private const int FlushAtBytes = 1 << 20;
 
-    /// <summary>What gathered goes to the pipe in parts: as long as one leaves after the other, the other side reads.</summary>
+    /// <summary>
+    /// Buffered bytes are flushed in parts of this size, so that each completed flush shows that the other side is
+    /// still reading.
+    /// </summary>
     private const int PartBytes = 256 * 1024;
 
     /// <summary>A fast reader never fills the socket, so without this limit it would keep the loop to itself.</summary>
@@ -40,10 +47,10 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     private bool _flushesInRound;
     private bool _ended;
 
-    /// <summary>Beyond it the connection is ended. It may change at any time.</summary>
+    /// <summary>The connection is closed if more bytes than this are buffered. It can change at any time.</summary>
     internal long WaitingBytesMax { get; set; } = waitingBytesMax;
 
-    /// <summary>Bytes that the connection has not taken yet.</summary>
+    /// <summary>The number of bytes that the socket has not accepted yet.</summary>
     internal long WaitingBytes
     {
         get
@@ -56,7 +63,10 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     /// <summary>About how much output is in memory. It takes no lock, so it may be slightly out of date.</summary>
     internal long UnsentBytes => _waiting.Length + Volatile.Read(ref _bytesInPipe);
 
-    /// <summary>More than <see cref="BehindBytes"/> waits for the other side to read it: who can makes no more until half of that has left.</summary>
+    /// <summary>
+    /// The backpressure signal, on which producers should pause. It is set when more than <see cref="BehindBytes"/> are
+    /// buffered, and cleared when at most half of that remains.
+    /// </summary>
     internal bool IsBehind => _isBehind;
 
     /// <summary>Nothing more can be sent, for example because the other side has disconnected.</summary>
@@ -72,7 +82,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         }
     }
 
-    /// <summary>Since when the connection takes nothing, by the monotonic clock; 0 when it does.</summary>
+    /// <summary>The monotonic time since which the pending flush has been waiting, or 0 if none is pending.</summary>
     internal long StalledSinceMicros
     {
         get
@@ -116,7 +126,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         Flush();
     }
 
-    /// <summary>The end of a round: what gathered in it is sent.</summary>
+    /// <summary>Flushes the output of the round that is ending.</summary>
     void IRoundWork.RunInRound()
     {
         lock (_gate)
@@ -129,7 +139,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         Flush();
     }
 
-    /// <summary>Completes when everything sent so far was taken, or the connection ended.</summary>
+    /// <summary>Completes when all bytes so far have been flushed, or the connection has ended.</summary>
     internal Task WhenEmpty()
     {
         lock (_gate)
@@ -141,7 +151,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         }
     }
 
-    /// <summary>Takes nothing more and forgets what waits.</summary>
+    /// <summary>Discards the buffered bytes, and ignores further sends.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -178,13 +188,13 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
             }
             catch (InvalidOperationException)
             {
-                // The connection's own end completed the pipe.
+                // The pipe was completed because the connection closed.
                 Dispose();
                 return;
             }
             if (!flush.IsCompletedSuccessfully)
             {
-                // Not by await: that would cost an object for each flush.
+                // An await would allocate an object for each flush.
                 _flush = flush.ConfigureAwait(false).GetAwaiter();
                 _flush.UnsafeOnCompleted(_goOn ??= GoOn);
                 return;
@@ -200,7 +210,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
             Flush();
     }
 
-    /// <summary>The connection took what was flushed, or broke.</summary>
+    /// <summary>Continues after an asynchronous flush has completed or failed.</summary>
     private void GoOn()
     {
         try
@@ -214,7 +224,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         }
     }
 
-    /// <summary>True when more was waiting and is in the pipe now, to be flushed.</summary>
+    /// <summary>Returns true if it moved more buffered bytes to the pipe, which then needs another flush.</summary>
     private bool OnFlushed(FlushResult result)
     {
         bool goesOn;
@@ -225,7 +235,11 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         return goesOn;
     }
 
-    /// <param name="most">As much may wait; with another limit all up to that, since perhaps nothing leaves before more was taken.</param>
+    /// <param name="most">
+    /// The number of buffered bytes at which the connection counts as caught up. After <see cref="BehindBytes"/>
+    /// changes, this is the full new limit instead of half, because the other side may not read until more of its input
+    /// has been processed.
+    /// </param>
     private void LookIfCaughtUp(long most)
     {
         lock (_gate)
@@ -237,7 +251,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         caughtUp?.Invoke();
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>
+    /// Moves the next buffered part to the pipe, and returns false if there is none. The caller holds the lock.
+    /// </summary>
     private bool TakeNextPart(FlushResult result)
     {
         if (_ended)

@@ -5,8 +5,8 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>One operation that the kernel finished.</summary>
-/// <param name="Data">What the operation was submitted with.</param>
-/// <param name="Result">Bytes, or an error number below 0.</param>
+/// <param name="Data">The user data with which the operation was submitted.</param>
+/// <param name="Result">The number of bytes transferred, or a negated errno.</param>
 /// <param name="Buffer">Index of the input buffer that the kernel gives back, or <see cref="NoBuffer"/>.</param>
 internal readonly record struct Completion(ulong Data, int Result, int Buffer)
 {
@@ -14,8 +14,9 @@ internal readonly record struct Completion(ulong Data, int Result, int Buffer)
 }
 
 /// <summary>
-/// The two queues of io_uring(7) and its calls, on 64-bit Linux from 6.1 on: operations are written into memory that is shared with the kernel, and
-/// one call submits all of them and waits. For one thread, the one that makes it.
+/// A thin wrapper around the submission and completion queues of io_uring(7), for 64-bit Linux 6.1 or later. Operations
+/// are written to memory that is shared with the kernel, and one system call submits them all and waits. Only the
+/// thread that created the ring may use it.
 /// </summary>
 internal sealed unsafe partial class Ring : IDisposable
 {
@@ -28,7 +29,7 @@ internal sealed unsafe partial class Ring : IDisposable
     private const uint DeferTaskWork = 1 << 13;
     private const uint SubmissionsMax = 1_024;
 
-    /// <summary>More at once the kernel has to keep elsewhere until there is room.</summary>
+    /// <summary>The size of the completion queue. The kernel keeps any excess in an overflow list.</summary>
     private const uint CompletionsMax = 16_384;
     private const int SubmissionBytes = 64;
     private const int CompletionBytes = 16;
@@ -73,12 +74,13 @@ internal sealed unsafe partial class Ring : IDisposable
 
     private Ring(int ring, byte* parameters, int bufferCount)
     {
-        // struct io_uring_params: two counts, then from byte 40 and 80 on where in the shared memory each queue has its parts.
+        // struct io_uring_params starts with the two queue sizes. At bytes 40 and 80 follow the offsets of each queue's
+        // fields in the shared memory.
         uint* submission = (uint*)(parameters + 40);
         uint* completion = (uint*)(parameters + 80);
         uint submissions = *(uint*)parameters;
         uint completions = *(uint*)(parameters + sizeof(uint));
-        // From 6.15 on the kernel can be told that this is no wait for a disk, which monitors would count.
+        // Linux 6.15 and later can exclude this wait from iowait, which monitoring would mistake for disk load.
         _waitFlags = (*(uint*)(parameters + 20) & KnowsNoDiskWait) != 0 ? GetEvents | NoDiskWait : GetEvents;
         _ring = ring;
         _bufferCount = bufferCount;
@@ -98,7 +100,10 @@ internal sealed unsafe partial class Ring : IDisposable
         _buffers = Map(bufferCount * CompletionBytes, PrivateAndAnonymous, -1, 0);
     }
 
-    /// <summary>A ring with room for so many input buffers (a power of two), or null: the system is too old, or does not allow it.</summary>
+    /// <summary>
+    /// Opens a ring for the given number of input buffers, a power of two. Returns null if the kernel is too old or
+    /// does not allow io_uring.
+    /// </summary>
     internal static Ring? TryOpen(int bufferCount)
     {
         byte* parameters = stackalloc byte[ParametersBytes];
@@ -109,7 +114,7 @@ internal sealed unsafe partial class Ring : IDisposable
         if (file < 0)
             return null;
         var ring = new Ring(file, parameters, bufferCount);
-        ulong* registration = stackalloc ulong[5]; // struct io_uring_buf_reg, of group 0
+        ulong* registration = stackalloc ulong[5]; // struct io_uring_buf_reg, for buffer group 0
         new Span<ulong>(registration, 5).Clear();
         registration[0] = (ulong)ring._buffers;
         registration[1] = (uint)bufferCount;
@@ -119,7 +124,7 @@ internal sealed unsafe partial class Ring : IDisposable
         return null;
     }
 
-    /// <summary>Gives the kernel memory to receive into; it is the kernel's until a completion names it.</summary>
+    /// <summary>Provides a receive buffer, which the kernel owns until a completion returns it.</summary>
     internal void ProvideBuffer(int index, byte* bytes, int count)
     {
         byte* entry = _buffers + ((_buffersTail & (_bufferCount - 1)) * CompletionBytes);
@@ -129,15 +134,15 @@ internal sealed unsafe partial class Ring : IDisposable
         Volatile.Write(ref *(ushort*)(_buffers + 14), ++_buffersTail);
     }
 
-    /// <summary>Receives once, into one of the provided buffers, when there is something.</summary>
+    /// <summary>Queues a single receive into one of the provided buffers.</summary>
     internal void Receive(int socket, ulong data)
     {
         byte* submission = Next(ReceiveOperation, socket, data);
         submission[1] = SelectsBuffer;
-        *(ushort*)(submission + 2) = PollFirst; // mostly nothing is there yet
+        *(ushort*)(submission + 2) = PollFirst; // usually no data has arrived yet
     }
 
-    /// <summary>Sends everything, however long that takes; the memory must stay until it is completed.</summary>
+    /// <summary>Queues a send of all the bytes. The memory must remain valid until the send completes.</summary>
     internal void Send(int socket, byte* bytes, int count, ulong data)
     {
         byte* submission = Next(SendOperation, socket, data);
@@ -146,10 +151,10 @@ internal sealed unsafe partial class Ring : IDisposable
         *(int*)(submission + 28) = Epoll.NoSignal | WaitForAll;
     }
 
-    /// <summary>Completes once when one of the events (<see cref="Epoll.Readable"/>, ...) is there.</summary>
+    /// <summary>Queues a one-shot poll for events such as <see cref="Epoll.Readable"/>.</summary>
     internal void Poll(int file, uint events, ulong data) => *(uint*)(Next(PollAdd, file, data) + 28) = events;
 
-    /// <summary>Submits what was prepared, and waits for so many completions.</summary>
+    /// <summary>Submits the queued operations, and waits for the given number of completions.</summary>
     internal void Enter(int completions)
     {
         Volatile.Write(ref *_submittedTail, _tail);
@@ -160,7 +165,7 @@ internal sealed unsafe partial class Ring : IDisposable
             throw new IOException($"io_uring_enter failed: {Libc.Describe(Libc.LastError)}");
     }
 
-    /// <summary>Submits what was prepared.</summary>
+    /// <summary>Submits the queued operations without waiting.</summary>
     internal void Submit()
     {
         while (_unsubmitted > 0)
@@ -182,11 +187,13 @@ internal sealed unsafe partial class Ring : IDisposable
         return true;
     }
 
-    /// <summary>Ends all operations first: none reaches memory any more that it was given.</summary>
+    /// <summary>
+    /// Cancels all operations, so that the kernel no longer accesses their buffers, and closes the ring.
+    /// </summary>
     public void Dispose()
     {
         const uint all = 1, any = 4;
-        ulong* cancellation = stackalloc ulong[8]; // struct io_uring_sync_cancel_reg, with a second to wait
+        ulong* cancellation = stackalloc ulong[8]; // struct io_uring_sync_cancel_reg, with a one-second timeout
         new Span<ulong>(cancellation, 8).Clear();
         cancellation[1] = (ulong)(all | any) << 32;
         cancellation[2] = 1;

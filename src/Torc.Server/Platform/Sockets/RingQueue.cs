@@ -4,22 +4,27 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Sockets served by io_uring: what one round sends to all of them, and what it waits for, goes to the kernel in one call. Receives fill buffers that all sockets
-/// share, so that an idle socket costs none. Each receive is asked for by itself: with receives that stay armed, the input of a client that is not served could not be
-/// held back.
+/// Socket I/O with io_uring. One system call submits all sends and receives of an event loop iteration. Receives use
+/// buffers that all sockets share, so an idle socket needs no buffer. Each receive is submitted separately, because
+/// multishot receives would prevent backpressure on a client.
 /// </summary>
 internal sealed unsafe class RingQueue : ISocketQueue
 {
-    /// <summary>Input buffers that serve a loop well: one that is filled is still in the processor's caches when its turn comes again.</summary>
+    /// <summary>
+    /// The default number of input buffers, small enough that a buffer is still in the CPU cache when it is reused.
+    /// </summary>
     internal const int InputBuffers = 64;
 
     private const int CompletionsPerRoundMax = 512;
     private const int InputBytes = 64 * 1024;
 
-    /// <summary>More than this is sent by a call of its own, without a copy.</summary>
+    /// <summary>Larger output is sent with a direct system call, which avoids a copy.</summary>
     private const int OutputBytesMax = 16 * 1024;
 
-    /// <summary>Buffers that clients hold which do not read. With none left each client is sent to by calls of its own.</summary>
+    /// <summary>
+    /// Limits the output buffers that clients can tie up by not reading. When none is free, output is sent with direct
+    /// system calls.
+    /// </summary>
     private const int OutputBuffersMax = 1_024;
 
     private enum Kind : byte
@@ -50,7 +55,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
         AwaitWakeUp();
     }
 
-    /// <summary>Null where the system does not allow it. On the loop's thread.</summary>
+    /// <summary>Returns null if io_uring is unavailable. Call it on the loop's thread.</summary>
     internal static RingQueue? TryOpen(EventLoop loop, int inputBuffers, int wakeUp) =>
         Ring.TryOpen(inputBuffers) is { } ring ? new RingQueue(loop, ring, inputBuffers, wakeUp) : null;
 
@@ -90,7 +95,8 @@ internal sealed unsafe class RingQueue : ISocketQueue
     public void AwaitWritable(LoopSocket socket) => _ring.Poll(socket.Descriptor, Epoll.Writable, DataOf(Kind.Writable, _waiting.Add(socket)));
 
     /// <summary>
-    /// What was prepared for it must be submitted while the descriptor is its own. Under way it ends by itself: both directions were shut down.
+    /// Submits the socket's queued operations before its descriptor can be reused. Operations in flight need no
+    /// cancellation, because the socket has been shut down in both directions.
     /// </summary>
     public void Forget(LoopSocket socket) => _ring.Submit();
 
@@ -132,7 +138,8 @@ internal sealed unsafe class RingQueue : ISocketQueue
     }
 
     /// <summary>
-    /// More sockets had input at once than there are buffers. To ask again would fail again while completions with those buffers wait behind this one.
+    /// Reads with a plain recv when the ring has run out of input buffers. Resubmitting the receive would fail again,
+    /// because later completions in the queue still hold the buffers.
     /// </summary>
     private void ReadDirectly(LoopSocket socket)
     {
@@ -153,10 +160,14 @@ internal sealed unsafe class RingQueue : ISocketQueue
     private void ProvideInput(int index) =>
         _ring.ProvideBuffer(index, (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_inputs[index], InputStart(index)), InputBytes);
 
-    /// <summary>Buffers are filled from different places on: the first bytes of all would compete for the same few sets of the processor's caches.</summary>
+    /// <summary>
+    /// Staggers the start offsets of the buffers, so that their first bytes do not compete for the same CPU cache sets.
+    /// </summary>
     private int InputStart(int index) => index * (InputBytes / _inputs.Length);
 
-    /// <summary>Memory that is being sent, for as long as that takes: its socket may be closed before.</summary>
+    /// <summary>
+    /// The buffer of a send in flight. It must live until the send completes, even if the socket closes first.
+    /// </summary>
     private sealed class Output
     {
         internal byte[] Bytes { get; } = GC.AllocateUninitializedArray<byte>(OutputBytesMax, pinned: true);

@@ -1,6 +1,9 @@
 namespace Torc.Server.Platform.Sockets;
 
-/// <summary>Sockets by small numbers that the kernel carries for them; a number is given again once it is free.</summary>
+/// <summary>
+/// Maps small integers to sockets, so that the user data of a kernel event can identify its socket. Free slots are
+/// reused.
+/// </summary>
 internal sealed class SocketSlots
 {
     private readonly List<LoopSocket?> _sockets = [];

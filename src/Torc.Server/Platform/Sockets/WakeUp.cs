@@ -4,12 +4,14 @@ using Torc.Server.Platform.Disks;
 namespace Torc.Server.Platform.Sockets;
 
 /// <summary>
-/// Wakes one thread that waits for it, by itself or beside sockets; set any number of times it wakes it once. One system call to set it and two to wait: the runtime's
-/// own events take several more.
+/// An eventfd that wakes one thread, which can wait for it alone or together with sockets. Repeated signals cause a
+/// single wake-up. Setting it takes one system call and waiting takes two, whereas the runtime's events take several
+/// more.
 /// </summary>
 internal sealed unsafe class WakeUp
 {
-    private readonly SafeFileHandle _counter; // closed when nobody has this any more, so that no late call meets another file
+    // Closed only by its finalizer, so that a late call cannot reach a reused descriptor.
+    private readonly SafeFileHandle _counter;
 
     internal WakeUp()
     {
@@ -19,7 +21,7 @@ internal sealed unsafe class WakeUp
 
     internal int Descriptor => (int)_counter.DangerousGetHandle();
 
-    /// <summary>From any thread.</summary>
+    /// <summary>Signals the event. Thread-safe.</summary>
     internal void Set()
     {
         ulong one = 1;
@@ -27,7 +29,7 @@ internal sealed unsafe class WakeUp
         GC.KeepAlive(this);
     }
 
-    /// <summary>It was noticed.</summary>
+    /// <summary>Resets the event.</summary>
     internal void Clear()
     {
         ulong count;
@@ -35,7 +37,7 @@ internal sealed unsafe class WakeUp
         GC.KeepAlive(this);
     }
 
-    /// <summary>Waits until it is set, or for the time, and clears it.</summary>
+    /// <summary>Waits until the event is signaled or the timeout expires, and resets the event.</summary>
     internal void Wait(int timeoutMs)
     {
         ulong interest = (uint)Descriptor | (ulong)Epoll.Readable << 32; // struct pollfd; POLLIN is EPOLLIN

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Torc.Server.Platform.Text;
 
-/// <summary>Formats a number of bytes for people, for example <c>1.5 GiB</c>.</summary>
+/// <summary>Formats a number of bytes in human-readable form, for example <c>1.5 GiB</c>.</summary>
 internal static class ByteSize
 {
     internal static string Format(long value)

@@ -6,8 +6,8 @@ using Torc.Base;
 namespace Torc.Server.Platform.Text;
 
 /// <summary>
-/// Bytes in double quotes, as redis-cli shows them and as a command line takes them again: what cannot be seen is escaped. Text beyond ASCII stays
-/// readable; bytes that are no UTF-8 are <c>\xHH</c>.
+/// Writes bytes in double quotes as redis-cli does, in a form that can be pasted back into a command. Invisible
+/// characters are escaped, non-ASCII text stays readable, and invalid UTF-8 becomes <c>\xHH</c>.
 /// </summary>
 internal static class QuotedText
 {
@@ -18,7 +18,10 @@ internal static class QuotedText
         to.WriteByte((byte)'"');
     }
 
-    /// <summary>For a message, which needs no quotes but may repeat stored bytes that a terminal would obey.</summary>
+    /// <summary>
+    /// Writes a message without quotes. It still escapes control characters, because the message may echo stored bytes
+    /// that a terminal would interpret.
+    /// </summary>
     internal static void WriteUnquoted(ByteWriter to, ReadOnlySpan<byte> bytes) =>
         Write(to, bytes, static rune => rune.Value is '"' or '\\' || IsVisible(rune));
 
@@ -39,7 +42,8 @@ internal static class QuotedText
     {
         if (rune.IsAscii)
             return rune.Value is >= ' ' and <= '~' and not ('"' or '\\');
-        return Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.OtherNotAssigned or UnicodeCategory.PrivateUse
+        return Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format
+            or UnicodeCategory.OtherNotAssigned or UnicodeCategory.PrivateUse
             or UnicodeCategory.SpaceSeparator or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
             or UnicodeCategory.NonSpacingMark or UnicodeCategory.EnclosingMark);
     }

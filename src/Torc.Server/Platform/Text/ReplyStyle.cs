@@ -3,12 +3,12 @@ namespace Torc.Server.Platform.Text;
 /// <summary>How replies are shown.</summary>
 internal enum ReplyStyle
 {
-    /// <summary>Readable on a terminal, else raw.</summary>
+    /// <summary>Uses the readable style if the output is a terminal, and the raw style otherwise.</summary>
     ByOutput,
     Readable,
     Raw,
     Json,
 
-    /// <summary>Of <c>torc sql</c> only.</summary>
+    /// <summary>Supported only by <c>torc sql</c>.</summary>
     Csv,
 }

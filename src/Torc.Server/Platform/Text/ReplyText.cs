@@ -8,15 +8,20 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Platform.Text;
 
-/// <summary>Replies as bytes for standard output, each with a line end: in redis-cli's readable form, in its raw one, and as JSON.</summary>
+/// <summary>
+/// Formats replies for standard output in redis-cli's readable format, in its raw format, or as JSON. Each reply ends
+/// with a newline.
+/// </summary>
 internal static class ReplyText
 {
     private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 128 };
 
-    /// <param name="to">Takes the text.</param>
-    /// <param name="reply">What the server said.</param>
+    /// <param name="to">Receives the text.</param>
+    /// <param name="reply">The server's reply.</param>
     /// <param name="style">Readable, raw or JSON.</param>
-    /// <param name="isReport">The reply is text for people, such as that of INFO: its lines are shown as lines.</param>
+    /// <param name="isReport">
+    /// Whether the reply is multiline text such as that of INFO, which is printed without escaping.
+    /// </param>
     internal static void Write(ByteWriter to, RespValue reply, ReplyStyle style, bool isReport)
     {
         switch (style)
@@ -65,7 +70,9 @@ internal static class ReplyText
         to.WriteByte((byte)'\n');
     }
 
-    /// <summary>Numbered lines; what an item holds itself is numbered behind its number.</summary>
+    /// <summary>
+    /// Writes the items as numbered lines. Nested items are numbered and indented after their parent's number.
+    /// </summary>
     private static void WriteReadableItems(ByteWriter to, RespValue reply, int indent)
     {
         (char mark, string empty) = reply.Kind switch
@@ -90,10 +97,10 @@ internal static class ReplyText
             WriteReadable(to, reply.Items[index], inner);
             if (step == 1)
                 continue;
-            to.Truncate(to.Length - 1); // the line end behind the key
+            to.Truncate(to.Length - 1); // removes the newline after the key
             to.Write(" => "u8);
             if (reply.Items[index + 1].Items.Count > 0)
-                WriteText(to, "\n" + new string(' ', inner)); // what has numbers of its own begins below
+                WriteText(to, "\n" + new string(' ', inner)); // a nested collection starts on a new line
             WriteReadable(to, reply.Items[index + 1], inner);
         }
     }
@@ -104,7 +111,7 @@ internal static class ReplyText
         QuotedText.WriteUnquoted(to, reply.Bytes.Span);
     }
 
-    /// <summary>Strings as they are, items a line each, a map's key and value with a space between.</summary>
+    /// <summary>Writes strings unchanged, one item per line, with a space between a map's key and value.</summary>
     private static void WriteRaw(ByteWriter to, RespValue reply)
     {
         switch (reply.Kind)
@@ -176,11 +183,15 @@ internal static class ReplyText
         }
     }
 
-    /// <summary>JSON has text only: bytes that are none stand there quoted, <c>"\xff"</c>, as the readable form has them.</summary>
+    /// <summary>
+    /// Converts a reply to a JSON string. JSON cannot hold invalid UTF-8, so such a value is quoted and escaped as in
+    /// the readable format: <c>"\xff"</c>.
+    /// </summary>
     private static string JsonText(RespValue reply)
     {
         ReadOnlySpan<byte> bytes = reply.Bytes.Span;
-        if (reply.Kind is not (RespKind.Bulk or RespKind.SimpleString or RespKind.Verbatim or RespKind.Error or RespKind.BulkError) || !System.Text.Unicode.Utf8.IsValid(bytes))
+        if (reply.Kind is not (RespKind.Bulk or RespKind.SimpleString or RespKind.Verbatim or RespKind.Error
+            or RespKind.BulkError) || !System.Text.Unicode.Utf8.IsValid(bytes))
         {
             using var quoted = new ByteWriter();
             if (reply.Kind == RespKind.Bulk)

@@ -4,34 +4,36 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>A certificate and its private key, as their files have them.</summary>
+/// <summary>A certificate and its private key, in PEM format.</summary>
 internal sealed record CertificatePair(string Certificate, string Key)
 {
-    /// <summary>Without the key.</summary>
+    /// <summary>Omits the private key, so that it cannot leak into a log.</summary>
     public override string ToString() => Certificate;
 }
 
 /// <summary>
-/// A certificate authority of one cluster. Its keys are ECDSA P-256, which every client knows and which signs a handshake fast. A node's certificate is for
-/// both ends of a connection and a client's for one: by that a node tells a peer from a client.
+/// A cluster's certificate authority (CA). It generates ECDSA P-256 keys, which every client supports and which make
+/// handshakes fast. A node certificate allows both server and client authentication, and a client certificate only the
+/// latter, which is how a node distinguishes peers from clients.
 /// </summary>
-/// <param name="own">With its private key.</param>
+/// <param name="own">The CA certificate, with its private key.</param>
 internal sealed class CertificateAuthority(X509Certificate2 own)
 {
     internal const int Years = 10;
     private const int SerialBytes = 16;
 
-    /// <summary>A certificate counts from a little before it was made: clocks differ.</summary>
+    /// <summary>Certificates are backdated by this much to allow for clock skew.</summary>
     private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
 
-    /// <summary>Every node is reached by them on its own machine.</summary>
+    /// <summary>Added to every node certificate, so that local clients can connect through loopback.</summary>
     private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
 
     internal X509Certificate2 Certificate => own;
 
-    internal CertificatePair Pair => new(own.ExportCertificatePem() + "\n", ((AsymmetricAlgorithm?)own.GetECDsaPrivateKey() ?? own.GetRSAPrivateKey()!).ExportPkcs8PrivateKeyPem() + "\n");
+    internal CertificatePair Pair => new(own.ExportCertificatePem() + "\n",
+        ((AsymmetricAlgorithm?)own.GetECDsaPrivateKey() ?? own.GetRSAPrivateKey()!).ExportPkcs8PrivateKeyPem() + "\n");
 
-    /// <summary>A new one. No two have the same name, so that a message can say which one is meant.</summary>
+    /// <summary>Creates a CA. Its name has a random suffix, so that error messages can distinguish CAs.</summary>
     internal static CertificateAuthority Make(DateTimeOffset now)
     {
         using ECDsa key = NewKey();
@@ -42,8 +44,8 @@ internal sealed class CertificateAuthority(X509Certificate2 own)
     }
 
     /// <param name="hosts">Names and addresses by which clients reach the node; the first is its common name.</param>
-    /// <param name="now">When it is made.</param>
-    /// <param name="lifetime">It ends no later than the authority.</param>
+    /// <param name="now">The time of issue.</param>
+    /// <param name="lifetime">The validity period, which is cut short if the CA expires earlier.</param>
     internal CertificatePair ForNode(IReadOnlyList<string> hosts, DateTimeOffset now, TimeSpan lifetime)
     {
         var names = new SubjectAlternativeNameBuilder();
@@ -82,7 +84,8 @@ internal sealed class CertificateAuthority(X509Certificate2 own)
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));
         bool hasKeyId = own.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any();
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(own, includeKeyIdentifier: hasKeyId, includeIssuerAndSerial: !hasKeyId));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            own, includeKeyIdentifier: hasKeyId, includeIssuerAndSerial: !hasKeyId));
         if (hosts is not null)
             request.CertificateExtensions.Add(hosts);
         X509SignatureGenerator signer = own.GetECDsaPrivateKey() is { } curve

@@ -5,13 +5,16 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>Where a certificate and its key lie.</summary>
+/// <summary>The paths of a certificate and its private key.</summary>
 internal sealed record PairPaths(string Certificate, string Key)
 {
     internal bool Exist => File.Exists(Certificate) || File.Exists(Key);
 }
 
-/// <summary>The directory of an <see cref="CertificateAuthority"/>: <c>ca.crt</c> and <c>ca.key</c>, and such a pair for each node and each client.</summary>
+/// <summary>
+/// The directory of a <see cref="CertificateAuthority"/>. It contains <c>ca.crt</c> and <c>ca.key</c>, and a
+/// certificate and key for each node and client.
+/// </summary>
 internal sealed class CertificateDirectory(string path)
 {
     internal PairPaths OfAuthority => Paths("ca");
@@ -20,8 +23,8 @@ internal sealed class CertificateDirectory(string path)
 
     internal PairPaths OfClient(string name) => Paths("client-" + name);
 
-    /// <summary>The one that is here, or a new one that is written here.</summary>
-    /// <exception cref="SettingException">The one that is here cannot sign.</exception>
+    /// <summary>Loads the directory's CA, or creates and saves a new CA if there is none.</summary>
+    /// <exception cref="SettingException">The existing CA cannot sign certificates.</exception>
     internal CertificateAuthority OpenAuthority(DateTimeOffset now)
     {
         const string name = "the CA";
@@ -44,7 +47,7 @@ internal sealed class CertificateDirectory(string path)
             : new CertificateAuthority(own);
     }
 
-    /// <summary>Each file appears whole, and only its owner ever may read the key.</summary>
+    /// <summary>Writes each file atomically. The key file is never readable by anyone but its owner.</summary>
     internal void Write(PairPaths paths, CertificatePair pair)
     {
         try

@@ -4,31 +4,38 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>What a certificate says, and in words what is wrong with it.</summary>
+/// <summary>Reads the fields of certificates, and explains why a certificate is invalid.</summary>
 internal static class CertificateInfo
 {
-    /// <summary>The extended key usages of RFC 5280: to accept connections, and to open them.</summary>
+    /// <summary>The OIDs of the extended key usages serverAuth and clientAuth (RFC 5280).</summary>
     internal const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2";
 
     private const string CommonNameId = "2.5.4.3";
     private const int ShownNameLengthMax = 64;
     private static readonly TimeSpan WarningMax = TimeSpan.FromDays(30);
 
-    /// <summary>Null unless its subject has exactly one.</summary>
+    /// <summary>Returns the subject's common name, or null unless there is exactly one.</summary>
     internal static string? CommonName(X509Certificate2 certificate) =>
         certificate.SubjectName.EnumerateRelativeDistinguishedNames()
             .Where(static part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonNameId)
             .ToArray() is [{ } only] ? only.GetSingleElementValue() : null;
 
-    /// <summary>Its name for a message. Strangers choose it: it is short, and on one line.</summary>
+    /// <summary>
+    /// Returns the subject's or issuer's name for a message. The name is untrusted input, so it is truncated and
+    /// stripped of control characters.
+    /// </summary>
     internal static string Name(X509Certificate2 certificate, bool ofIssuer = false) =>
-        $"'{string.Concat(certificate.GetNameInfo(X509NameType.SimpleName, ofIssuer).Where(static letter => !char.IsControl(letter)).Take(ShownNameLengthMax))}'";
+        $"'{string.Concat(certificate.GetNameInfo(X509NameType.SimpleName, ofIssuer)
+            .Where(static letter => !char.IsControl(letter)).Take(ShownNameLengthMax))}'";
 
-    /// <summary>The names and addresses for which it is made out.</summary>
+    /// <summary>Returns the DNS names and IP addresses for which the certificate was issued.</summary>
     internal static IEnumerable<string> Hosts(X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
         .SelectMany(static names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static address => address.ToString())));
 
-    /// <summary>Whether it names this use. One that names none may be used for anything, but is not taken for a node's.</summary>
+    /// <summary>
+    /// Whether the certificate explicitly lists an extended key usage. A certificate that lists none is valid for any
+    /// purpose, but is not accepted as a node certificate.
+    /// </summary>
     internal static bool Names(X509Certificate2 certificate, string use) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
         .Any(usages => usages.EnhancedKeyUsages.Cast<Oid>().Any(usage => usage.Value == use));
 
@@ -36,7 +43,7 @@ internal static class CertificateInfo
 
     internal static string Day(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>Why it does not count at a time; null when it does.</summary>
+    /// <summary>Returns a message if the certificate has expired or is not valid yet, and otherwise null.</summary>
     internal static string? OutOfTime(X509Certificate2 certificate, DateTime utcNow) =>
         utcNow > End(certificate) ? $"{Name(certificate)} expired on {Day(End(certificate))}"
         : utcNow < certificate.NotBefore.ToUniversalTime()
@@ -44,15 +51,18 @@ internal static class CertificateInfo
             + "clocks)"
         : null;
 
-    /// <summary>It is in its last 30 days, or in its last third if that is shorter: who renews daily is not warned daily.</summary>
+    /// <summary>
+    /// Whether the certificate is in its last 30 days, or in the last third of its lifetime if that is shorter. The
+    /// second rule avoids constant warnings for short-lived certificates.
+    /// </summary>
     internal static bool EndsSoon(X509Certificate2 certificate, DateTime utcNow)
     {
         TimeSpan third = (certificate.NotAfter - certificate.NotBefore) / 3;
         return End(certificate) - utcNow < (third < WarningMax ? third : WarningMax);
     }
 
-    /// <summary>How a chain is checked: nothing is fetched, and no list of revoked certificates is asked.</summary>
-    /// <param name="authorities">Null: those of the system.</param>
+    /// <summary>Returns a chain validation policy that downloads nothing and does not check revocation.</summary>
+    /// <param name="authorities">The trusted CAs, or null for the system's trust store.</param>
     internal static X509ChainPolicy Policy(X509Certificate2Collection? authorities)
     {
         var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
@@ -65,13 +75,15 @@ internal static class CertificateInfo
         return policy;
     }
 
-    /// <summary>Why a chain did not hold, to follow the words "the certificate".</summary>
-    /// <param name="certificate">The first of the chain.</param>
-    /// <param name="chain">As it was built.</param>
-    /// <param name="trusted">What the authorities that count are called.</param>
+    /// <summary>Explains why chain validation failed, as text that follows the words "the certificate".</summary>
+    /// <param name="certificate">The leaf certificate.</param>
+    /// <param name="chain">The chain that the validation built.</param>
+    /// <param name="trusted">How the message refers to the trusted CAs.</param>
     internal static string WhyRefused(X509Certificate2 certificate, X509Chain? chain, string trusted)
     {
-        X509ChainStatusFlags faults = chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status) ?? X509ChainStatusFlags.PartialChain;
+        X509ChainStatusFlags faults =
+            chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status)
+            ?? X509ChainStatusFlags.PartialChain;
         if ((faults & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
             return $"{Name(certificate)} was issued by {Name(certificate, ofIssuer: true)}, which is not among "
                 + $"{trusted}";

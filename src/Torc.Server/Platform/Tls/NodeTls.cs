@@ -4,7 +4,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>A node's TLS as a whole: a door for each kind of port, the links that it opens, and what it tells of them.</summary>
+/// <summary>
+/// Owns a node's TLS state: a listener for each kind of port, TLS for outgoing peer links, certificate reloading, and
+/// the related status and metrics.
+/// </summary>
 internal sealed class NodeTls : IDisposable
 {
     private static readonly TimeSpan LookPause = TimeSpan.FromSeconds(1);
@@ -15,9 +18,9 @@ internal sealed class NodeTls : IDisposable
     private volatile TlsListener[] _doors = [];
 
     /// <param name="live">The node's settings.</param>
-    /// <param name="first">Made of them as they are.</param>
-    /// <param name="log">The node's.</param>
-    /// <param name="fail">Is told of a bug.</param>
+    /// <param name="first">The initial policy, built from the current settings.</param>
+    /// <param name="log">The node's log.</param>
+    /// <param name="fail">Receives an unexpected exception from the reload loop.</param>
     internal NodeTls(LiveSettings live, TlsPolicy first, ILogger log, Action<Exception> fail)
     {
         _log = log;
@@ -39,7 +42,7 @@ internal sealed class NodeTls : IDisposable
 
     internal IEnumerable<string> Warnings => _keeper.Warnings(DateTime.UtcNow);
 
-    /// <summary>For a port with a protocol of its own, before the node listens.</summary>
+    /// <summary>Adds the listener for one protocol's port. Call it before the node starts listening.</summary>
     internal TlsListener AddListener(TlsPort port)
     {
         var door = new TlsListener(port, () => Now, _log);
@@ -47,7 +50,10 @@ internal sealed class NodeTls : IDisposable
         return door;
     }
 
-    /// <summary>HTTP leaves it to the transport to end its output, and TLS has a notice to send then.</summary>
+    /// <summary>
+    /// Serves an HTTP connection, and then completes its output so that TLS sends close_notify. The HTTP server leaves
+    /// that step to the transport.
+    /// </summary>
     internal Task ServeHttp(ConnectionContext connection, ConnectionDelegate serve) => _http.Serve(connection, async taken =>
     {
         await serve(taken);
@@ -55,7 +61,10 @@ internal sealed class NodeTls : IDisposable
             await pipe.Output.CompleteAsync();
     });
 
-    /// <summary>For questions to the HTTP ports of other nodes, which are taken to be set as this one's is, or one step from that.</summary>
+    /// <summary>
+    /// Creates a handler for requests to the HTTP ports of other nodes. It assumes that their TLS mode is the same as
+    /// this node's, or one step away in the sequence off, optional, required.
+    /// </summary>
     internal SocketsHttpHandler MakeHttpHandler() => TlsClient.Handler(() =>
     {
         TlsPolicy policy = Now;
@@ -63,14 +72,15 @@ internal sealed class NodeTls : IDisposable
         return (mode == TlsMode.Off ? null : policy.Dialling, mode == TlsMode.Optional);
     });
 
-    /// <summary>Null while no port takes TLS.</summary>
+    /// <summary>Returns the TLS status, or null if no port uses TLS.</summary>
     internal TlsStatus? Status()
     {
         TlsPolicy policy = Now;
         if (policy.Own?.TargetCertificate is not { } own)
             return null;
         return new TlsStatus(
-            Shown(TlsSettings.Clients), Shown(TlsSettings.Peers), Shown(TlsSettings.Http), CertificateInfo.Name(own, ofIssuer: true).Trim('\''), CertificateInfo.End(own),
+            Shown(TlsSettings.Clients), Shown(TlsSettings.Peers), Shown(TlsSettings.Http),
+            CertificateInfo.Name(own, ofIssuer: true).Trim('\''), CertificateInfo.End(own),
             _doors.Where(static door => door.Port.Mode == TlsSettings.Clients).Sum(static door => door.Open.Plain), Peers.Open.Plain);
 
         string Shown(Setting<TlsMode> port) => port.Show(policy.ModeOf(port));

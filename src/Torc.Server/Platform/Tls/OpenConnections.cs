@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>The connections of one kind that are served now, plain and with TLS. An operator requires TLS when no plain one is left. Any thread.</summary>
+/// <summary>
+/// Counts the open plaintext and TLS connections of one kind of port, so that an operator can see when it is safe to
+/// require TLS. Thread-safe.
+/// </summary>
 internal sealed class OpenConnections
 {
     private readonly ConcurrentDictionary<ConnectionContext, bool> _plain = new();
@@ -13,7 +16,7 @@ internal sealed class OpenConnections
 
     internal int Tls => Volatile.Read(ref _tls);
 
-    /// <summary>Counts a connection from before its first reply until it has been served.</summary>
+    /// <summary>Serves a connection, and counts it from before its first reply until it ends.</summary>
     internal async Task Count(ConnectionContext connection, bool isTls, Func<Task> serve)
     {
         if (isTls)

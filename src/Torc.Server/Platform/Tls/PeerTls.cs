@@ -9,20 +9,22 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// TLS on the links that this node opens. With <c>optional</c> it is tried first, and a plain connection follows where it fails: so such a node works with all others,
-/// those of the first version too.
+/// TLS for the peer links that this node opens. In <c>optional</c> mode, it tries TLS first and falls back to
+/// plaintext, so the node can reach any peer, including those that run a release without TLS.
 /// </summary>
 internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, ILogger log)
 {
     private const int VerdictBytesMax = 1_024;
     private readonly RefusalLog _failures = new();
 
-    /// <summary>Opens a connection and has it served; returns why it ended.</summary>
-    /// <param name="address">Of a peer port.</param>
-    /// <param name="connect">Opens a plain connection there.</param>
-    /// <param name="serve">Serves one until it ends, and says why it did.</param>
-    /// <param name="stopping">Ends a handshake.</param>
-    internal async Task<string> Dial(HostAndPort address, Func<Task<ConnectionContext>> connect, Func<ConnectionContext, Task<string>> serve, CancellationToken stopping)
+    /// <summary>Opens a connection, serves it, and returns the reason why it ended.</summary>
+    /// <param name="address">The address of the other node's peer port.</param>
+    /// <param name="connect">Opens a TCP connection to that address.</param>
+    /// <param name="serve">Serves a connection until it ends, and returns the reason.</param>
+    /// <param name="stopping">Cancels the handshake.</param>
+    internal async Task<string> Dial(
+        HostAndPort address, Func<Task<ConnectionContext>> connect, Func<ConnectionContext, Task<string>> serve,
+        CancellationToken stopping)
     {
         TlsPolicy policy = policyNow();
         TlsMode mode = policy.ModeOf(TlsSettings.Peers);
@@ -36,7 +38,7 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
             using (patience.Token.Register(connection.Abort))
                 problem = await Greet(pipe, policy, address);
             if (patience.IsCancellationRequested)
-                return "the TLS handshake timed out"; // which does not say that the peer knows none
+                return "the TLS handshake timed out"; // no fallback, since the peer may well support TLS
             if (problem is null)
             {
                 connection.Transport = pipe;
@@ -54,7 +56,10 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
         return await Serve(plain, isTls: false, serve);
     }
 
-    /// <summary>Why there is no TLS; null when both have taken each other.</summary>
+    /// <summary>
+    /// Runs the handshake, and reads the line in which the peer accepts or rejects this node. Returns null if both
+    /// sides accept, and otherwise the reason.
+    /// </summary>
     private static async Task<string?> Greet(TlsPipe pipe, TlsPolicy policy, HostAndPort address)
     {
         try

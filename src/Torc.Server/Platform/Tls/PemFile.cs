@@ -6,10 +6,13 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>A file of certificates or of a key, as it was when it was read. What is wrong with it is a <see cref="SettingException"/> of one line, which never shows its content.</summary>
-/// <param name="Name">The setting or option that names it.</param>
-/// <param name="Path">Where it is.</param>
-/// <param name="Text">What it holds.</param>
+/// <summary>
+/// The contents of a certificate or key file at the time it was read. Problems are reported as a one-line
+/// <see cref="SettingException"/> that never includes the contents.
+/// </summary>
+/// <param name="Name">The setting or option that specifies the file.</param>
+/// <param name="Path">The file's path.</param>
+/// <param name="Text">The file's contents.</param>
 internal sealed record PemFile(string Name, string Path, string Text)
 {
     private const int BytesMax = 4 << 20;
@@ -43,7 +46,7 @@ internal sealed record PemFile(string Name, string Path, string Text)
         }
     }
 
-    /// <summary>All that it holds, in their order; at least one.</summary>
+    /// <summary>Returns the certificates in file order, and throws if there are none.</summary>
     internal X509Certificate2Collection Certificates()
     {
         var certificates = new X509Certificate2Collection();
@@ -60,7 +63,7 @@ internal sealed record PemFile(string Name, string Path, string Text)
             : throw Wrong("contains no certificate. Specify a PEM file with a BEGIN CERTIFICATE line");
     }
 
-    /// <summary>Its first certificate, with the private key that another file holds.</summary>
+    /// <summary>Returns the first certificate, combined with the private key from another file.</summary>
     internal X509Certificate2 CertificateWith(PemFile key)
     {
         using X509Certificate2 first = Certificates()[0];
@@ -84,7 +87,7 @@ internal sealed record PemFile(string Name, string Path, string Text)
 
     internal SettingException Wrong(string what) => new($"{Name}: {Path} {what}.");
 
-    /// <summary>Without the text, which may be a key.</summary>
+    /// <summary>Omits the contents, which may be a private key.</summary>
     public override string ToString() => $"{Name}: {Path}";
 
     private static bool HasUsableKey(X509Certificate2 certificate)

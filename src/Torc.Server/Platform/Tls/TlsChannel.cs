@@ -6,12 +6,14 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// TLS as two calls that never wait: bytes of the network in and what they say out, and the other way. So an event loop runs it within a round, and no byte changes
-/// threads. An <see cref="SslStream"/> does the work, over a stream that has no network behind it once the handshake is over.
+/// Exposes TLS as non-blocking encrypt and decrypt calls, so that an event loop can run it inline without switching
+/// threads. An <see cref="SslStream"/> does the work, on top of a stream that is purely in-memory once the handshake is
+/// complete.
 /// </summary>
 /// <remarks>
-/// Between two calls of <see cref="Decrypt"/> one read of no bytes is under way. It holds no buffer, and it goes on within the call that brings input. Its end is
-/// looked for, never awaited. Any thread; one lock serves both directions.
+/// Between calls of <see cref="Decrypt"/>, a zero-byte read is pending. It holds no buffer, and resumes inline in the
+/// call that supplies input. Its completion is polled, never awaited. The class is thread-safe, with one lock for both
+/// directions.
 /// </remarks>
 internal sealed class TlsChannel : IDisposable
 {
@@ -23,27 +25,30 @@ internal sealed class TlsChannel : IDisposable
     private bool _isOver;
     private bool _isDisposed;
 
-    /// <param name="from">Input of the handshake.</param>
-    /// <param name="to">Its output.</param>
+    /// <param name="from">The stream from which the handshake reads.</param>
+    /// <param name="to">The stream to which the handshake writes.</param>
     internal TlsChannel(Stream from, Stream to)
     {
         _wire = new Wire(from, to);
         Ssl = new SslStream(_wire);
     }
 
-    /// <summary>For the handshake only, which has to be over before anything else is called.</summary>
+    /// <summary>Use this only for the handshake, which must complete before any other member is called.</summary>
     internal SslStream Ssl { get; }
 
-    /// <summary>Takes all of the input, parts of records too. What the handshake read beyond its end comes out of the first call, which may bring nothing.</summary>
-    /// <returns>False: the other side has said that it sends no more.</returns>
-    /// <exception cref="IOException">The input is no TLS of this connection.</exception>
+    /// <summary>
+    /// Consumes all of the input, including partial records, and writes the plaintext. The first call, whose input may
+    /// be empty, also decrypts any data that the handshake read ahead.
+    /// </summary>
+    /// <returns>False if the other side has closed the TLS session.</returns>
+    /// <exception cref="IOException">The input is not valid TLS data for this connection.</exception>
     internal bool Decrypt(ReadOnlyMemory<byte> input, IBufferWriter<byte> plain)
     {
         lock (_gate)
         {
             if (_isOver || _isDisposed)
                 return false;
-            _isOver = true; // also when it throws
+            _isOver = true; // stays set if the code below throws
             _wire.Feed(input);
             try
             {
@@ -64,11 +69,11 @@ internal sealed class TlsChannel : IDisposable
         }
     }
 
-    /// <summary>False: the connection is over.</summary>
+    /// <summary>Encrypts data into the output. Returns false if the connection is closed.</summary>
     internal bool TryEncrypt(ReadOnlyMemory<byte> plain, IBufferWriter<byte> output) =>
         TrySend(output, plain, static (ssl, bytes) => ssl.WriteAsync(bytes).AsTask());
 
-    /// <summary>Writes the notice that nothing more will be sent. False: the connection is over.</summary>
+    /// <summary>Writes the close_notify alert. Returns false if the connection is closed.</summary>
     internal bool TryEnd(IBufferWriter<byte> output) => TrySend(output, default, static (ssl, _) => ssl.ShutdownAsync());
 
     public void Dispose()
@@ -93,7 +98,7 @@ internal sealed class TlsChannel : IDisposable
             }
             catch (Exception)
             {
-                return false; // What OpenSSL refuses comes as a type that only the runtime knows.
+                return false; // OpenSSL errors have an exception type that is internal to the runtime.
             }
             finally
             {
@@ -102,10 +107,12 @@ internal sealed class TlsChannel : IDisposable
         }
     }
 
-    /// <summary>A whole record is decrypted, or the end has come. False: all input is taken, and more is needed.</summary>
+    /// <summary>
+    /// Returns true if a complete record or the end of the stream is available, and false if more input is needed.
+    /// </summary>
     private bool HasRecord()
     {
-#pragma warning disable CA2012 // It is kept to be looked at later, and its result is taken once.
+#pragma warning disable CA2012 // The ValueTask is stored for polling, and its result is read only once.
         if (!_isWaiting)
             _waiting = Ssl.ReadAsync(Memory<byte>.Empty);
 #pragma warning restore CA2012
@@ -119,7 +126,10 @@ internal sealed class TlsChannel : IDisposable
         ? read.Result
         : throw new IOException("TLS needs more input after a complete record");
 
-    /// <summary>What the <see cref="SslStream"/> takes for the network.</summary>
+    /// <summary>
+    /// The inner stream of the <see cref="SslStream"/>. It uses the network during the handshake, and the caller's
+    /// buffers afterward.
+    /// </summary>
     private sealed class Wire(Stream from, Stream to) : Stream, IValueTaskSource<int>
     {
         private ManualResetValueTaskSourceCore<int> _source;
@@ -139,7 +149,7 @@ internal sealed class TlsChannel : IDisposable
 
         public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-        /// <summary>A read that waits goes on within this call.</summary>
+        /// <summary>Supplies input. A pending read completes inline, within this call.</summary>
         internal void Feed(ReadOnlyMemory<byte> input)
         {
             _isHandshake = false;
@@ -152,7 +162,7 @@ internal sealed class TlsChannel : IDisposable
             _source.SetResult(Take(wanted));
         }
 
-        /// <summary>The input is its caller's again.</summary>
+        /// <summary>Drops the reference to the input, so that the caller can reuse its buffer.</summary>
         internal void Forget() => _input = default;
 
         internal void SendTo(IBufferWriter<byte>? output)
@@ -191,10 +201,10 @@ internal sealed class TlsChannel : IDisposable
         {
         }
 
-        /// <summary>For a handshake that blocks.</summary>
+        /// <summary>Used only by a synchronous handshake.</summary>
         public override int Read(byte[] buffer, int offset, int count) => from.Read(buffer, offset, count);
 
-        /// <summary>The same.</summary>
+        /// <summary>Used only by a synchronous handshake.</summary>
         public override void Write(byte[] buffer, int offset, int count) => to.Write(buffer, offset, count);
 
         public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
@@ -216,7 +226,10 @@ internal sealed class TlsChannel : IDisposable
             return count;
         }
 
-        /// <summary>A handshake signs, and reads files: each of its steps leaves the loop that brought the bytes.</summary>
+        /// <summary>
+        /// Reads handshake data, and then leaves the event loop, because the next handshake step may compute signatures
+        /// and read files.
+        /// </summary>
         private async ValueTask<int> ReadInHandshake(Memory<byte> buffer, CancellationToken cancelled)
         {
             int count = await from.ReadAsync(buffer, cancelled);

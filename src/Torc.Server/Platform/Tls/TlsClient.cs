@@ -5,32 +5,40 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>A server was reached, and it and this side do not take each other. The message names the cause; to try again changes nothing.</summary>
+/// <summary>
+/// The server was reachable, but one side rejected the other. The message gives the cause, and retrying does not help.
+/// </summary>
 internal sealed class TlsRejectedException(string message, Exception? inner = null) : IOException(message, inner)
 {
-    /// <summary>The first word of the error with which a node closes a connection that it does not take.</summary>
+    /// <summary>The prefix of the error that a node sends before it closes a rejected connection.</summary>
     internal const string Word = "DENIED ";
 }
 
-/// <summary>TLS of the side that opens a connection: a node towards another, and the commands of <c>torc</c>.</summary>
-/// <param name="Authorities">Whose certificates are believed; null: those of the system.</param>
-/// <param name="Trusted">What they are called in messages.</param>
-/// <param name="Own">Is shown to a server that asks; may be null.</param>
+/// <summary>
+/// The client side of TLS, which nodes use to connect to each other and the <c>torc</c> commands use to connect to
+/// nodes.
+/// </summary>
+/// <param name="Authorities">The trusted CAs, or null for the system's trust store.</param>
+/// <param name="Trusted">How error messages refer to the trusted CAs.</param>
+/// <param name="Own">The client certificate to present if the server requests one, or null.</param>
 internal sealed record TlsClient(X509Certificate2Collection? Authorities, string Trusted, SslStreamCertificateContext? Own)
 {
     internal const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>The name that the server's certificate has to have; empty: the host that was dialled.</summary>
+    /// <summary>The name that the server's certificate must match. If it is empty, the dialed host is used.</summary>
     internal string ServerName { get; init; } = "";
 
-    /// <summary>Any certificate of the authorities for a server will do. Nodes move, and find each other by other names than clients use.</summary>
+    /// <summary>
+    /// Accepts any server certificate from a trusted CA, regardless of its host names. Nodes change addresses, and
+    /// reach each other under different names than clients use.
+    /// </summary>
     internal bool TakesAnyName { get; init; }
 
-    /// <summary>Every certificate will do.</summary>
+    /// <summary>Accepts any certificate without verification.</summary>
     internal bool TakesAnything { get; init; }
 
-    /// <summary>The handshake, for who may block.</summary>
-    /// <exception cref="TlsRejectedException">It failed.</exception>
+    /// <summary>Runs the handshake synchronously.</summary>
+    /// <exception cref="TlsRejectedException">The handshake failed.</exception>
     internal void Greet(SslStream ssl, string host)
     {
         string? problem = null;
@@ -40,11 +48,11 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
         }
         catch (Exception error)
         {
-            throw Failure(problem, error); // What OpenSSL refuses may come as any type.
+            throw Failure(problem, error); // OpenSSL errors can surface as any exception type.
         }
     }
 
-    /// <summary>The same for who may not.</summary>
+    /// <summary>Runs the handshake asynchronously.</summary>
     internal async Task GreetAsync(SslStream ssl, string host, CancellationToken cancelled)
     {
         string? problem = null;
@@ -59,15 +67,18 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
     }
 
     /// <summary>
-    /// For HTTP. TLS is a matter of the connection here, so that addresses begin with <c>http://</c> either way. A handshake that failed is the inner exception of
-    /// the request's.
+    /// Creates an HTTP handler that sets up TLS in its connect callback, so URLs start with <c>http://</c> even with
+    /// TLS. A handshake failure appears as the inner exception of the request's exception.
     /// </summary>
-    /// <param name="now">Asked for each connection: its TLS, or null for none; and whether a plain one is to follow when TLS fails.</param>
+    /// <param name="now">
+    /// Called for each connection. Returns the TLS options, or null for plaintext, and whether to fall back to
+    /// plaintext if TLS fails.
+    /// </param>
     internal static SocketsHttpHandler Handler(Func<(TlsClient? Tls, bool MayBePlain)> now) => new()
     {
         UseProxy = false,
         AllowAutoRedirect = false,
-        PooledConnectionLifetime = TimeSpan.FromSeconds(30), // so that other settings and certificates come to count
+        PooledConnectionLifetime = TimeSpan.FromSeconds(30), // so that new settings and certificates take effect
         ConnectTimeout = TlsPipe.HandshakePatience,
         ConnectCallback = async (context, cancelled) =>
         {

@@ -13,9 +13,10 @@ using Torc.Server.Platform.Sockets;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// Stands between a port and who serves it. The first byte of a connection tells TLS from plain; a plain one is handed on as it came, and costs nothing more from then on.
-/// Who is not taken is told why in the protocol of the port, so that the cause shows where a person looks. That is why a certificate is refused after the handshake,
-/// and not within it.
+/// TLS middleware between a port and its connection handler. The first byte distinguishes TLS from plaintext, and a
+/// plaintext connection is passed on unchanged, with no further overhead.
+/// A rejected client receives the reason in the port's own protocol, so that its user sees a clear error. For that
+/// reason, a bad certificate is rejected after the handshake instead of during it.
 /// </summary>
 internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogger log)
 {
@@ -29,13 +30,16 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
 
     internal OpenConnections Open { get; } = new();
 
-    /// <summary>Since the start.</summary>
+    /// <summary>The number of connections refused since the node started.</summary>
     internal long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>What serves the port with this door in front.</summary>
+    /// <summary>Wraps a connection handler in this middleware.</summary>
     internal Func<ConnectionContext, Task> Before(ConnectionDelegate serve) => connection => Serve(connection, serve);
 
-    /// <summary>Has a new connection served if it is taken, with TLS in its <see cref="ConnectionContext.Transport"/> if it speaks that.</summary>
+    /// <summary>
+    /// Serves a new connection, unless the policy rejects it. If the client uses TLS,
+    /// <see cref="ConnectionContext.Transport"/> is replaced with a TLS pipe.
+    /// </summary>
     internal async Task Serve(ConnectionContext connection, ConnectionDelegate serve)
     {
         TlsPolicy policy = policyNow();
@@ -54,7 +58,10 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
             await Open.Count(connection, isTls: false, () => serve(connection));
     }
 
-    /// <summary>It stays unread. 0 when none came in time: only a plain client is silent at first. Below 0 when the connection is over.</summary>
+    /// <summary>
+    /// Peeks at the first byte. Returns 0 on a timeout, because only a plaintext client stays silent after connecting,
+    /// and -1 if the connection has closed.
+    /// </summary>
     private static async Task<int> FirstByte(PipeReader input)
     {
         using var patience = new CancellationTokenSource(TlsPipe.HandshakePatience);
@@ -100,7 +107,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
         }
     }
 
-    /// <summary>Null when the handshake failed.</summary>
+    /// <summary>Runs the handshake and validates the client certificate. Returns null if the handshake fails.</summary>
     private async Task<Verdict?> Greet(ConnectionContext connection, TlsPipe pipe, TlsPolicy policy)
     {
         CertificateRequirement demand = port.Demand is { } setting ? policy.Settings.Get(setting) : CertificateRequirement.Yes;
@@ -110,10 +117,10 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
             ServerCertificateContext = policy.Own,
             EnabledSslProtocols = TlsClient.Protocols,
             AllowRenegotiation = false,
-            AllowTlsResume = demand == CertificateRequirement.No, // a resumed session shows no chain
+            AllowTlsResume = demand == CertificateRequirement.No, // a resumed session presents no certificate chain
             ClientCertificateRequired = demand != CertificateRequirement.No,
             CertificateChainPolicy = CertificateInfo.Policy(policy.Authorities ?? []),
-#pragma warning disable CA5359 // The verdict is kept, and acted on before anything is read.
+#pragma warning disable CA5359 // The validation result is saved, and enforced before any data is read.
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             {
                 verdict = Judge(certificate as X509Certificate2, chain, errors, demand, policy);
@@ -147,17 +154,26 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
         }
         if (errors != SslPolicyErrors.None)
             return new Verdict($"the certificate {CertificateInfo.WhyRefused(certificate, chain, TlsPolicy.Trusted)}", null);
-        bool isNode = CertificateInfo.Names(certificate, CertificateInfo.ForServers); // clients have theirs from the same authority
+        // Client certificates come from the same CA, so only the key usage identifies a node.
+        bool isNode = CertificateInfo.Names(certificate, CertificateInfo.ForServers);
         if (port.IsForNodes && !isNode)
             return new Verdict(
                 $"the certificate {CertificateInfo.Name(certificate)} is not a node certificate: its extended key "
                 + "usage lacks serverAuth", null);
-        return new Verdict(null, new CertificateIdentity(policy.Settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On ? CertificateInfo.CommonName(certificate) : null) { IsNode = isNode });
+        return new Verdict(null, new CertificateIdentity(
+            policy.Settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On
+                ? CertificateInfo.CommonName(certificate)
+                : null)
+        {
+            IsNode = isNode
+        });
     }
 
-    /// <param name="connection">Its transport takes the last words.</param>
-    /// <param name="reason">One line.</param>
-    /// <param name="isTold">False for who would take them for something else.</param>
+    /// <param name="connection">The connection to close.</param>
+    /// <param name="reason">The reason, on one line.</param>
+    /// <param name="isTold">
+    /// Whether to send the reason. False if the other side would misread it as protocol data.
+    /// </param>
     private async Task Refuse(ConnectionContext connection, string reason, bool isTold)
     {
         Note(connection, reason);
@@ -172,6 +188,9 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
             log.TlsRefused(address, port.Name, reason);
     }
 
-    /// <summary>Of a visitor's certificate: why it is not taken, or who it is. Neither: it has shown none, and need not.</summary>
+    /// <summary>
+    /// The result of validating a client certificate: the reason for rejecting it, or the client's identity. Both are
+    /// null if no certificate was presented and none is required.
+    /// </summary>
     private sealed record Verdict(string? Problem, CertificateIdentity? Visitor);
 }

@@ -1,13 +1,15 @@
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>What a node's log says of TLS; the numbers are stable.</summary>
+/// <summary>The log messages for TLS. Their event IDs must not change.</summary>
 internal static partial class TlsLog
 {
+    /// <summary>Logs the TLS modes and the certificate that are now in effect.</summary>
     [LoggerMessage(200, LogLevel.Information,
         "TLS for clients {Clients}, peers {Peers}, HTTP {Http}, with the certificate {Name}, which is valid until "
         + "{End}")]
     internal static partial void TlsCounts(this ILogger log, string clients, string peers, string http, string name, string end);
 
+    /// <summary>Logs a security warning, for example about a certificate that expires soon.</summary>
     [LoggerMessage(201, LogLevel.Warning, "{What}")]
     internal static partial void Unsafe(this ILogger log, string what);
 

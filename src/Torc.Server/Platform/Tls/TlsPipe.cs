@@ -6,12 +6,13 @@ using Torc.Base;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// A connection with TLS on it. It adds no thread and no queue: a read ends where the read beneath it ends, and a flush is the flush beneath it. So a client is held back,
-/// cancelled and ended as a plain one is. An idle connection holds no buffer here.
+/// Adds TLS to a duplex pipe, without an extra thread or queue: reads and flushes complete with those of the inner
+/// pipe. Backpressure, cancellation and closing therefore work as they do without TLS. An idle connection holds no
+/// buffer here.
 /// </summary>
 internal sealed class TlsPipe : IDuplexPipe, IDisposable
 {
-    /// <summary>From the first byte to the end of the handshake.</summary>
+    /// <summary>The time limit from the first byte to the end of the handshake.</summary>
     internal static readonly TimeSpan HandshakePatience = TimeSpan.FromSeconds(10);
 
     internal TlsPipe(IDuplexPipe beneath)
@@ -21,7 +22,7 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
         Output = new Writer(Channel, beneath.Output);
     }
 
-    /// <summary>Its handshake has to be over before the pipe is used.</summary>
+    /// <summary>The TLS session, whose handshake must complete before the pipe is used.</summary>
     internal TlsChannel Channel { get; }
 
     public PipeReader Input { get; }
@@ -88,7 +89,9 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
             }
         }
 
-        /// <summary>The first commands may have come together with the end of the handshake.</summary>
+        /// <summary>
+        /// On the first read, decrypts any commands that arrived together with the end of the handshake.
+        /// </summary>
         private void Begin()
         {
             if (_hasBegun)
@@ -127,12 +130,12 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
 
         private void Release()
         {
-            _plain.Dispose(); // It grows again when needed.
+            _plain.Dispose(); // Releases the buffer, which is allocated again on demand.
             _start = 0;
         }
     }
 
-    /// <summary>What is written between two flushes is encrypted together, in as few records as hold it.</summary>
+    /// <summary>Encrypts all data between two flushes together, in as few TLS records as possible.</summary>
     private sealed class Writer(TlsChannel channel, PipeWriter beneath) : PipeWriter
     {
         private const int RoomBytesMin = 4_096;
@@ -153,7 +156,7 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
         public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
         {
             bool isOpen = _plain.Length == 0 || channel.TryEncrypt(_plain.WrittenMemory, beneath);
-            _plain.Dispose(); // It grows again when needed.
+            _plain.Dispose(); // Releases the buffer, which is allocated again on demand.
             return isOpen ? beneath.FlushAsync(cancellationToken) : ValueTask.FromResult(new FlushResult(isCanceled: false, isCompleted: true));
         }
 
@@ -161,7 +164,10 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
 
         public override void Complete(Exception? exception = null) => beneath.Complete(exception);
 
-        /// <summary>Says so in TLS first: libraries take an end without that notice for an error. No flush may be under way.</summary>
+        /// <summary>
+        /// Sends close_notify before it completes the pipe, because TLS libraries treat a close without it as an error.
+        /// No flush may be in progress.
+        /// </summary>
         public override async ValueTask CompleteAsync(Exception? exception = null)
         {
             if (_isCompleted)

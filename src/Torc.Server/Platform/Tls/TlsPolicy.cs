@@ -7,8 +7,8 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// All that decides about a node's TLS at one moment: its settings, and its files as they were read and checked together. Immutable; a connection keeps the one that it
-/// began with.
+/// An immutable snapshot of a node's TLS configuration: its settings, and the certificate files that were read and
+/// validated together. A connection keeps the policy with which it started.
 /// </summary>
 internal sealed class TlsPolicy
 {
@@ -23,28 +23,28 @@ internal sealed class TlsPolicy
 
     internal SettingValues Settings { get; }
 
-    /// <summary>The node's certificate and key. Null, as are the next ones, while no port takes TLS.</summary>
+    /// <summary>The node's certificate and key, or null if no port uses TLS.</summary>
     internal SslStreamCertificateContext? Own { get; private init; }
 
-    /// <summary>Also null without <c>tls-ca-cert-file</c>.</summary>
+    /// <summary>The trusted CAs. Null if no port uses TLS, or if <c>tls-ca-cert-file</c> is not set.</summary>
     internal X509Certificate2Collection? Authorities { get; private init; }
 
-    /// <summary>Towards other nodes.</summary>
+    /// <summary>The client options for connections to other nodes, or null if no port uses TLS.</summary>
     internal TlsClient? Dialling { get; private init; }
 
-    /// <summary>What the authorities are called in messages.</summary>
+    /// <summary>How error messages refer to the trusted CAs.</summary>
     internal static string Trusted => $"the CAs in {TlsSettings.AuthorityFile.Name}";
 
     internal TlsMode ModeOf(Setting<TlsMode> port) => TlsSettings.ModeOf(Settings, port);
 
-    /// <summary>Some port takes TLS.</summary>
+    /// <summary>Whether any port uses TLS.</summary>
     internal static bool IsWanted(SettingValues settings) => Ports.Any(port => TlsSettings.ModeOf(settings, port) != TlsMode.Off);
 
-    /// <exception cref="SettingException">A setting or a file is wrong.</exception>
+    /// <exception cref="SettingException">A setting or a file is invalid.</exception>
     internal static TlsPolicy Load(SettingValues settings) => Make(settings, ReadFiles(settings));
 
-    /// <summary>With the files as they are now; the same object when they have not changed.</summary>
-    /// <exception cref="SettingException">A file is wrong.</exception>
+    /// <summary>Rereads the files, and returns a new policy if they have changed, or else this one.</summary>
+    /// <exception cref="SettingException">A file is invalid.</exception>
     internal TlsPolicy Again()
     {
         Files? files = ReadFiles(Settings);
@@ -62,7 +62,7 @@ internal sealed class TlsPolicy
             : new(certificate.SerialNumber, new DateTimeOffset(CertificateInfo.End(certificate)).ToUnixTimeSeconds());
     }
 
-    /// <summary>A line for each certificate that has expired, or will soon.</summary>
+    /// <summary>Returns a warning for each certificate that has expired or will expire soon.</summary>
     internal IEnumerable<string> Endings(DateTime utcNow)
     {
         if (Own is null)
@@ -77,7 +77,8 @@ internal sealed class TlsPolicy
         bool Ends(X509Certificate2 certificate) => CertificateInfo.EndsSoon(certificate, utcNow);
 
         string Ending(X509Certificate2 certificate) =>
-            CertificateInfo.OutOfTime(certificate, utcNow) ?? $"{CertificateInfo.Name(certificate)} expires on {CertificateInfo.Day(CertificateInfo.End(certificate))}";
+            CertificateInfo.OutOfTime(certificate, utcNow) ?? $"{CertificateInfo.Name(certificate)} expires on "
+                + $"{CertificateInfo.Day(CertificateInfo.End(certificate))}";
     }
 
     private static Files? ReadFiles(SettingValues settings)
@@ -85,7 +86,8 @@ internal sealed class TlsPolicy
         if (Ports.FirstOrDefault(port => TlsSettings.ModeOf(settings, port) != TlsMode.Off) is not { } first)
             return null;
         if (settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On
-            && settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.No && settings.Get(TlsSettings.HttpCertificates) == CertificateRequirement.No)
+            && settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.No
+            && settings.Get(TlsSettings.HttpCertificates) == CertificateRequirement.No)
             throw Lacks(TlsSettings.UserOfCertificate,
                 $"clients are not asked for a certificate. Set {TlsSettings.ClientCertificates.Name} to yes or "
                 + "optional");
@@ -144,7 +146,7 @@ internal sealed class TlsPolicy
         };
     }
 
-    /// <summary>What the other nodes will check, if they have the same authorities.</summary>
+    /// <summary>Validates the node's certificate as its peers will, assuming that they trust the same CAs.</summary>
     private static void CheckForPeers(PemFile file, X509Certificate2 own, X509Certificate2Collection between, X509Certificate2Collection authorities)
     {
         if (!CertificateInfo.Names(own, CertificateInfo.ForServers) || !CertificateInfo.Names(own, CertificateInfo.ForClients))

@@ -3,8 +3,9 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Platform.Tls;
 
 /// <summary>
-/// Keeps a node's <see cref="TlsPolicy"/> up with its settings and its files. Contents are compared, not times, so any way of replacing a file is noticed. What is wrong
-/// changes nothing: the policy that worked stays.
+/// Reloads a node's <see cref="TlsPolicy"/> when its settings or certificate files change. It compares file contents
+/// instead of modification times, so it notices any way of replacing a file. If the new files are invalid, the last
+/// valid policy stays in effect.
 /// </summary>
 internal sealed class TlsReloader
 {
@@ -18,15 +19,18 @@ internal sealed class TlsReloader
     private string _told = "";
     private DateTime _toldAt;
 
-    /// <param name="live">A change that TLS cannot follow is refused.</param>
-    /// <param name="first">Of the settings as they are.</param>
-    /// <param name="log">The node's.</param>
+    /// <param name="live">The node's settings. A change that would make the TLS policy invalid is rejected.</param>
+    /// <param name="first">The initial policy, built from the current settings.</param>
+    /// <param name="log">The node's log.</param>
     internal TlsReloader(LiveSettings live, TlsPolicy first, ILogger log)
     {
         _log = log;
         _now = first;
         Take(first);
-        live.Checking += (before, next) => _checked = TlsSettings.OfPolicy.All(setting => setting.IsSame(before.Written(setting).Value, next.Written(setting).Value)) ? null : TlsPolicy.Load(next);
+        live.Checking += (before, next) => _checked = TlsSettings.OfPolicy.All(
+            setting => setting.IsSame(before.Written(setting).Value, next.Written(setting).Value))
+            ? null
+            : TlsPolicy.Load(next);
         live.Changed += (_, _) =>
         {
             if (_checked is { } policy)
@@ -36,13 +40,16 @@ internal sealed class TlsReloader
 
     internal TlsPolicy Now => _now;
 
-    /// <summary>The files are not those that count.</summary>
+    /// <summary>Whether the files on disk are invalid, so that previously loaded ones remain in use.</summary>
     internal bool HasBadFiles => _problem.Length > 0;
 
-    /// <summary>What somebody has to see to, a line each.</summary>
+    /// <summary>Returns one line for each problem that needs an operator's attention.</summary>
     internal IEnumerable<string> Warnings(DateTime utcNow) => _problem is { Length: > 0 } problem ? Now.Endings(utcNow).Prepend(problem) : Now.Endings(utcNow);
 
-    /// <summary>Reads the files, and tells the log what is new, and once a day what stays. About once a second, from one thread at a time that may wait for a disk.</summary>
+    /// <summary>
+    /// Rereads the files, logs new warnings, and repeats unchanged warnings once a day. It is called about once a
+    /// second, by one thread at a time, and may block on the disk.
+    /// </summary>
     internal void Look(DateTime utcNow)
     {
         TlsPolicy before = _now;
@@ -58,7 +65,7 @@ internal sealed class TlsReloader
         }
         catch (SettingException error)
         {
-            // A certificate and its key are replaced one after the other: what is wrong once is not told.
+            // A certificate and its key are not replaced atomically, so report only an error that repeats.
             if (error.Message == _suspicion)
                 _problem = $"the previously loaded certificates remain in use. {error.Message.TrimEnd('.')}";
             _suspicion = error.Message;

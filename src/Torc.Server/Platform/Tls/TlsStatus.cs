@@ -1,4 +1,7 @@
 namespace Torc.Server.Platform.Tls;
 
-/// <summary>A node's TLS: off, optional or required for each kind of port; who signed its certificate and when that ends; and the connections that are plain still.</summary>
+/// <summary>
+/// A node's TLS status: the mode (off, optional or required) of each kind of port, the issuer and expiry time of its
+/// certificate, and the number of client connections and peer links that are still unencrypted.
+/// </summary>
 public sealed record TlsStatus(string Clients, string Peers, string Http, string Authority, DateTime Expires, int PlainClients, int PlainLinks);

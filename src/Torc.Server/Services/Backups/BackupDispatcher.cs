@@ -9,12 +9,17 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups;
 
-/// <summary>Carries out TORC.BACKUP on the thread pool. An id that a client gives is only ever compared with those of the catalogue.</summary>
+/// <summary>
+/// Runs TORC.BACKUP on the thread pool. A backup ID from a client is untrusted, so it is used only after it has matched
+/// an ID in the catalog.
+/// </summary>
 internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupDispatcher
 {
     internal const int PatienceMs = 25_000;
 
-    /// <summary>Each may hold a thread while the place does not answer.</summary>
+    /// <summary>
+    /// Limits concurrent calls, because each can block a thread while the destination is unresponsive.
+    /// </summary>
     private const int CallsMax = 8;
 
     private readonly BackupVerifier _verifier = new(keys);
@@ -28,7 +33,10 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
             using var reply = new ByteWriter();
             try
             {
-                BackupReplies.Write(reply, call.Words[0] == "status" ? Status() : await Task.Run(() => Counted(call.Words)).WaitAsync(TimeSpan.FromMilliseconds(PatienceMs)), call.Protocol);
+                BackupReplies.Write(reply, call.Words[0] == "status"
+                    ? Status()
+                    : await Task.Run(() => Counted(call.Words)).WaitAsync(TimeSpan.FromMilliseconds(PatienceMs)),
+                    call.Protocol);
             }
             catch (Exception error)
             {
@@ -66,7 +74,9 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
         }
     }
 
-    /// <summary>Two changes of the policy at one node do not undo each other.</summary>
+    /// <summary>
+    /// Runs changes one at a time, so that two policy updates on this node cannot overwrite each other.
+    /// </summary>
     private async Task<object> Alone(Func<Task<object>> change)
     {
         const int pauseMs = 10;
@@ -99,7 +109,8 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
                 _verifier.Begin(catalogue, Ended(known, id), host.Throttle);
                 break;
             case ["remove", string id]:
-                bool isThere = (await catalogue.Folder.Ids(BackupFolder.Backups)).Contains(id); // also one whose manifest cannot be read
+                // Use the listing, so that a backup with an unreadable manifest can be removed too.
+                bool isThere = (await catalogue.Folder.Ids(BackupFolder.Backups)).Contains(id);
                 await catalogue.Remove([isThere ? id : Ended(known, id).Id], HostClock.Now.WallMs);
                 break;
             default:
@@ -137,12 +148,15 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
     {
         string verifying = _verifier.UnderWay;
         BackupCatalog known = await catalogue.Read();
-        List<object> backups = [.. known.Backups.Where(backup => (id ?? backup.Id) == backup.Id).Select(backup => BackupReplies.Ended(backup, known, verifying))];
+        List<object> backups = [.. known.Backups.Where(backup => (id ?? backup.Id) == backup.Id)
+            .Select(backup => BackupReplies.Ended(backup, known, verifying))];
         foreach (BackupRequest order in known.Orders.Where(order => (id ?? order.Id) == order.Id))
         {
             var nodes = new List<NodeOutcome>();
             foreach (Torc.Core.Maps.NodeInfo member in host.View.Map!.Nodes)
-                nodes.Add(await catalogue.Folder.Find<NodeOutcome>(BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(member)), order.Id)) ?? NodeOutcome.Of(member, "") with { IsUnderWay = true });
+                nodes.Add(await catalogue.Folder.Find<NodeOutcome>(
+                    BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(member)), order.Id))
+                    ?? NodeOutcome.Of(member, "") with { IsUnderWay = true });
             backups.Add(BackupReplies.UnderWay(order, nodes));
         }
         return id is not null && backups.Count == 0 ? throw NoSuchBackup() : backups;

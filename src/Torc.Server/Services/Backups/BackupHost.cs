@@ -13,18 +13,22 @@ using Torc.Server.Services.Backups.Uploads;
 namespace Torc.Server.Services.Backups;
 
 /// <summary>
-/// The backups of a node that has a place. Tasks on the thread pool do the work once the node is a member: one follows the catalogue and is the
-/// <see cref="BackupScheduler"/>, another does the <see cref="BackupWorker"/>, which may take hours.
+/// Runs the backups of a node that has a backup destination. Once the node is a cluster member, one thread-pool task
+/// polls the catalog and drives the <see cref="BackupScheduler"/>. Another drives the <see cref="BackupWorker"/>, whose
+/// uploads can take hours.
 /// </summary>
 internal sealed class BackupHost : IDisposable
 {
     private const string FolderName = "backup";
     private const int PollMsMax = 1_000, LooksPerPoll = 4, StallMs = 60_000;
 
-    /// <summary>Beyond two intervals of the schedule.</summary>
+    /// <summary>A backup is overdue after two schedule intervals plus this grace period.</summary>
     private const long OverdueMs = 600_000;
 
-    /// <summary>A node is busy from so many commands a second, or so many bytes from clients and peers.</summary>
+    /// <summary>
+    /// A node counts as busy above this many commands per second, or this many input bytes per second from clients and
+    /// peers.
+    /// </summary>
     private const double BusyCommands = 500, BusyBytes = 256 << 10;
 
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(10);
@@ -61,12 +65,12 @@ internal sealed class BackupHost : IDisposable
 
     internal BackupDispatcher Dispatcher { get; }
 
-    /// <summary>Null while the node is no member.</summary>
+    /// <summary>The catalog reader, or null while the node is not a cluster member.</summary>
     internal BackupCatalogReader? Catalog => Self is null ? null : _catalogue;
 
     internal ClusterView View => _host.View;
 
-    /// <summary>Thread-safe, and waits for nothing.</summary>
+    /// <summary>The current backup status. Reading it is thread-safe and does not block.</summary>
     internal BackupState State
     {
         get
@@ -82,7 +86,9 @@ internal sealed class BackupHost : IDisposable
                     ? $"backup {ahead.Id} is dated in the future, so no backup is scheduled until then; correct the "
                     + "clocks and remove it"
                 : isOverdue && known.Orders.Count == 0 ? "the scheduled backup is overdue" : _absentees.Problem);
-            return new BackupState(known.Policy, known.Orders is [BackupRequest order, ..] ? order.Id : "", goodMs, _work?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
+            return new BackupState(
+                known.Policy, known.Orders is [BackupRequest order, ..] ? order.Id : "", goodMs,
+                _work?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
             {
                 HeldBytes = _held.Bytes,
                 SentBytes = _work?.Snapshots.Sender.SentBytes ?? 0,
@@ -92,26 +98,35 @@ internal sealed class BackupHost : IDisposable
         }
     }
 
-    /// <summary>A place that hangs, or is too slow, lets no step fail.</summary>
+    /// <summary>
+    /// Describes a stalled archive, or is null. A hanging or slow destination causes no error, so it has to be detected
+    /// separately.
+    /// </summary>
     private string? Stall => _work?.Snapshots.Archive is not { BaseMs: > 0 } archive ? null
         : _held.IsLost ? BackupProblems.OfGap(archive.SentMs)
         : archive.QuietMs > StallMs + _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs)
             ? $"the archive is behind: it ends at {TimeFormat.Moment(archive.SentMs)}"
         : null;
 
-    /// <summary>The node as its map has it; null while it is no member with this data directory.</summary>
-    private NodeInfo? Self => View is { Membership: MembershipState.Member } view && view.Map?.NodeOf(view.Self) is { } self && self.Birth == _directory.Identity.Birth ? self : null;
+    /// <summary>
+    /// This node's entry in the cluster map, or null if it is not a member with its current data directory.
+    /// </summary>
+    private NodeInfo? Self => View is { Membership: MembershipState.Member } view
+        && view.Map?.NodeOf(view.Self) is { } self && self.Birth == _directory.Identity.Birth ? self : null;
 
     /// <summary>
-    /// The causal time is not stored, and may have been ahead of this node's clock before a restart. The first message
-    /// of a peer brings it back, and so does waiting.
+    /// Whether the causal clock, the Lamport clock by which backups cut the logs, is usable. It is not persisted, and
+    /// may have been ahead of the wall clock before a restart. It recovers with the first message from a peer, or when
+    /// its maximum lead has elapsed.
     /// </summary>
     private bool HasCausalTime => _host.Serving.TotalMilliseconds > _host.Parts.Clock.LeadMsMax
         || View.Peers.Length == 1 || View.Peers.Any(peer => peer.IsUp && peer.Node.Id != View.Self);
 
     private int PollMs => Math.Min(PollMsMax, _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
 
-    /// <summary>Null for a node without a place. Before the logs are opened.</summary>
+    /// <summary>
+    /// Returns null if the node has no data directory or no backup destination. Call it before the logs are opened.
+    /// </summary>
     internal static BackupHost? Open(NodeHost host, DataDirectory? directory, ILogger log)
     {
         if (directory is null)
@@ -122,7 +137,10 @@ internal sealed class BackupHost : IDisposable
 
     internal void Start() => _running = Task.Run(Run);
 
-    /// <summary>When no client is served any more, and before the logs are closed. A place that does not answer is left behind.</summary>
+    /// <summary>
+    /// Stops the background tasks, and abandons them if the destination does not respond in time. Call it after the
+    /// node has stopped serving clients, and before the logs are closed.
+    /// </summary>
     internal async Task Stop()
     {
         await _stopping.CancelAsync();
@@ -141,7 +159,7 @@ internal sealed class BackupHost : IDisposable
 
     private static string FolderIn(DataDirectory directory) => Path.Combine(directory.Path, FolderName);
 
-    /// <summary>Of one that is no good.</summary>
+    /// <summary>Describes a damaged or incomplete backup.</summary>
     private static string Verdict(Manifest backup) => backup.IsComplete
         ? $"backup {backup.Id} is damaged"
         : $"backup {backup.Id} is incomplete: {backup.Uncovered.Count} partitions may lack writes ({backup.Why})";
@@ -201,14 +219,17 @@ internal sealed class BackupHost : IDisposable
         await work.Finish(patience.Token);
     }
 
-    /// <summary>By itself: the other two may both wait for the place.</summary>
+    /// <summary>
+    /// Enforces the disk limit for retained segments. It is a separate task, because the other two can both be blocked
+    /// on the destination.
+    /// </summary>
     private async Task WatchDisk()
     {
         while (await Pause(PollMsMax))
             _held.Look();
     }
 
-    /// <summary>False: the node stops.</summary>
+    /// <summary>Sleeps, and returns false if the node is stopping.</summary>
     private async Task<bool> Pause(int ms)
     {
         await Task.Delay(ms, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);

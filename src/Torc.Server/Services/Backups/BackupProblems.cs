@@ -3,13 +3,16 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups;
 
-/// <summary>What can go wrong, the gravest first.</summary>
+/// <summary>The areas in which backups can have a problem, from most to least severe.</summary>
 internal enum BackupActivity { Gap, Place, Backup, Archive, Expiry, Removal }
 
-/// <summary>What is wrong with a node's backups now. Nothing that goes wrong there ends the node; the log tells when it begins and ends. Thread-safe.</summary>
+/// <summary>
+/// Tracks the current problems of a node's backups, and logs when each begins and ends. A backup failure never stops
+/// the node. Thread-safe.
+/// </summary>
 internal sealed class BackupProblems(ILogger log, CancellationToken stopping)
 {
-    /// <summary>After a failure its duty rests for so long.</summary>
+    /// <summary>How long an activity is skipped after it has failed.</summary>
     private const long RestMs = 1_000;
 
     private static readonly string[] Names = ["the archive has a gap", "the backup destination is failing",
@@ -25,7 +28,7 @@ internal sealed class BackupProblems(ILogger log, CancellationToken stopping)
 
     internal long Gaps => Interlocked.Read(ref _gaps);
 
-    /// <summary>Runs a step of a duty, unless that rests.</summary>
+    /// <summary>Runs one step of an activity and records its outcome, unless the activity is backing off.</summary>
     internal async Task Watch(BackupActivity duty, Func<Task> step)
     {
         if (Environment.TickCount64 < _restsUntilMs[(int)duty] && !stopping.IsCancellationRequested)
@@ -37,13 +40,15 @@ internal sealed class BackupProblems(ILogger log, CancellationToken stopping)
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is shutting down.
         }
         catch (Exception error)
         {
             Interlocked.Increment(ref _failures);
             _restsUntilMs[(int)duty] = Environment.TickCount64 + RestMs;
-            Set(duty, $"{Names[(int)duty]}: {(error is BackupException or IOException ? "" : $"{error.GetType().Name}: ")}{error.Message.ReplaceLineEndings(" ")}");
+            Set(duty, $"{Names[(int)duty]}: "
+                + $"{(error is BackupException or IOException ? "" : $"{error.GetType().Name}: ")}"
+                + $"{error.Message.ReplaceLineEndings(" ")}");
         }
     }
 

@@ -4,7 +4,10 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups;
 
-/// <summary>The replies of TORC.BACKUP: maps, lists, texts and numbers. Times are Unix milliseconds, and 0 stands for none.</summary>
+/// <summary>
+/// Builds the replies of TORC.BACKUP from maps, lists, strings and integers. Times are in Unix milliseconds, where 0
+/// means none.
+/// </summary>
 internal static class BackupReplies
 {
     internal const string MissedCutWarning = "may have only a part of some transactions, because nodes were "
@@ -49,7 +52,8 @@ internal static class BackupReplies
 
     internal static object UnderWay(BackupRequest order, IReadOnlyList<NodeOutcome> nodes) => Backup(order, UnderWayWord, nodes);
 
-    internal static Dictionary<string, object> Period(string node, Period period) => new() { ["node"] = node, ["from_ms"] = period.FromMs + 1, ["to_ms"] = period.ToMs };
+    internal static Dictionary<string, object> Period(string node, Period period) =>
+        new() { ["node"] = node, ["from_ms"] = period.FromMs + 1, ["to_ms"] = period.ToMs };
 
     internal static void Write(ByteWriter to, object value, RespProtocol protocol)
     {

@@ -3,11 +3,14 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups;
 
-/// <summary>How backups stand, as one node knows it without asking the place. Times are Unix milliseconds; 0: there is none.</summary>
-/// <param name="UnderWay">The id of a backup, or empty.</param>
-/// <param name="LastCompleteMs">When the last complete backup was asked for.</param>
-/// <param name="ArchivedUntilMs">How far this node's archive reaches.</param>
-/// <param name="Problem">In words; empty when all is well.</param>
+/// <summary>
+/// The backup status as this node knows it, without contacting the destination. Times are in Unix milliseconds, where 0
+/// means none.
+/// </summary>
+/// <param name="UnderWay">The ID of the backup in progress, or empty.</param>
+/// <param name="LastCompleteMs">When the last complete backup was requested.</param>
+/// <param name="ArchivedUntilMs">The time up to which this node's log is archived.</param>
+/// <param name="Problem">A description of the most severe problem, or empty.</param>
 internal sealed record BackupState(BackupPolicy Policy, string UnderWay, long LastCompleteMs, long ArchivedUntilMs, bool IsOverdue, string Problem)
 {
     internal bool IsScheduled => Policy.EveryMs > 0;

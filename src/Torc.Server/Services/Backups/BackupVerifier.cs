@@ -6,16 +6,19 @@ using Torc.Server.Services.Backups.Uploads;
 
 namespace Torc.Server.Services.Backups;
 
-/// <summary>Reads all of a backup again, the parts of all nodes, and leaves what it found in the place. A place that fails meanwhile says nothing of the backup.</summary>
+/// <summary>
+/// Verifies a backup by reading back the snapshots of all nodes, and stores the result in the destination. If the
+/// destination itself fails, no result is stored, because that does not mean that the backup is damaged.
+/// </summary>
 internal sealed class BackupVerifier(KeyRing keys)
 {
     private const int ProblemsMax = 100;
     private volatile string _underWay = "";
 
-    /// <summary>The id of a backup, or empty.</summary>
+    /// <summary>The ID of the backup that is being verified, or empty.</summary>
     internal string UnderWay => _underWay;
 
-    /// <summary>From one task at a time.</summary>
+    /// <summary>Starts a verification in the background. Calls must not overlap.</summary>
     internal void Begin(BackupCatalogReader catalogue, Manifest backup, BackupThrottle pace)
     {
         if (_underWay.Length > 0)
@@ -28,7 +31,7 @@ internal sealed class BackupVerifier(KeyRing keys)
             {
                 Verification found = await Run(catalogue.Folder, backup, pace);
 
-                // The pieces of a backup that was removed meanwhile are rightly missing.
+                // If the backup was removed during the run, its missing files are not damage.
                 if ((await catalogue.Read()).Backups.Any(kept => kept.Id == backup.Id))
                     await catalogue.Folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, backup.Id), found);
                 await catalogue.Ring();
@@ -51,7 +54,8 @@ internal sealed class BackupVerifier(KeyRing keys)
                 continue;
             foreach (StoredSegment segment in part.Segments)
             {
-                // What the node found itself is in the manifest, and its copies count for nothing there.
+                // Skip damage that the node reported itself: the manifest already records it, and does not count the
+                // affected replicas.
                 if (await Try(problems, () => check.FindDamage(node.Folder, segment)) is { } damage
                     && node.Damage.Length == 0)
                     problems.Add($"node {node.Id}: {damage}");

@@ -9,16 +9,24 @@ using Torc.Server.Services.Backups.Uploads;
 namespace Torc.Server.Services.Backups;
 
 /// <summary>
-/// All that a node writes to its own folder, one thing after the other: its parts of backups, its archive, and the removal of what is no longer needed.
-/// So nothing is removed that is about to be named.
+/// Maintains a node's own folder in the backup destination: it uploads the node's snapshot for each backup, continues
+/// the log archive, and deletes obsolete files. These steps run in sequence, so a file is never deleted just before a
+/// new snapshot refers to it.
 /// </summary>
-internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, UploadLedger ledger, BackupProblems troubles) : IDisposable
+internal sealed class BackupWorker(
+    NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, UploadLedger ledger,
+    BackupProblems troubles) : IDisposable
 {
-    /// <summary>Attempts at a node's part of a backup. Each continues the upload of the one before.</summary>
+    /// <summary>
+    /// The limits on attempts to upload the node's snapshot. Each attempt resumes the previous upload.
+    /// </summary>
     private const int TriesMax = 3, TransientTriesMax = 60;
     private const long BaseIntervalMsMax = 6 * 3_600_000L, IntervalMsMin = 1_000, SweepRetryMs = 60_000;
 
-    /// <summary>This node's map may be behind: then a member that has come back with an empty disk looks like a former one.</summary>
+    /// <summary>
+    /// The minimum age at which a former member's data files are deleted. This node's cluster map may be stale, and
+    /// then a member that rejoined with an empty disk looks like a former member.
+    /// </summary>
     private const long ForeignPieceLifeMs = 86_400_000;
 
     private readonly SemaphoreSlim _telling = new(1);
@@ -42,7 +50,10 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
             await troubles.Watch(BackupActivity.Removal, () => Sweep(known, view));
     }
 
-    /// <summary>From another task, with each poll: tells the judges that this node is at work on each backup that it has not ended.</summary>
+    /// <summary>
+    /// Reports this node's progress on each unfinished backup, so that the evaluating nodes keep waiting for it. The
+    /// polling task calls it, concurrently with <see cref="Step"/>.
+    /// </summary>
     internal async Task TellProgress(BackupCatalog known)
     {
         foreach (BackupRequest order in known.Orders)
@@ -59,7 +70,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
         }
     }
 
-    /// <summary>Ends the archive, which gets the last writes if the place takes them.</summary>
+    /// <summary>Stops archiving, after a final attempt to upload the latest writes.</summary>
     internal async Task Finish(CancellationToken cancelled)
     {
         if (snapshots.Archive is not { } archive)
@@ -72,12 +83,18 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
 
     public void Dispose() => _telling.Dispose();
 
-    private static long IntervalMs(BackupPolicy policy) => policy.KeepMs == 0 ? BaseIntervalMsMax : Math.Clamp(policy.KeepMs / 4, IntervalMsMin, BaseIntervalMsMax);
+    private static long IntervalMs(BackupPolicy policy) =>
+        policy.KeepMs == 0 ? BaseIntervalMsMax : Math.Clamp(policy.KeepMs / 4, IntervalMsMin, BaseIntervalMsMax);
 
     private static int TriesMaxAfter(Exception error) =>
         error is BackupException { IsTransient: true } ? TransientTriesMax : TriesMax;
 
-    private NodeOutcome Outcome(SnapshotProgress progress) => NodeOutcome.Of(self, "") with { Bytes = progress.Bytes, SentBytes = progress.SentBytes, Damage = progress.Damage };
+    private NodeOutcome Outcome(SnapshotProgress progress) => NodeOutcome.Of(self, "") with
+    {
+        Bytes = progress.Bytes,
+        SentBytes = progress.SentBytes,
+        Damage = progress.Damage
+    };
 
     private string OutcomeFile(BackupRequest order) => BackupFolder.FileOf(BackupFolder.OutcomesOf(snapshots.Node), order.Id);
 
@@ -93,7 +110,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
         }
     }
 
-    /// <summary>The last word, also one of an earlier run, is never replaced.</summary>
+    /// <summary>Writes the node's outcome file. A final outcome is never overwritten, even after a restart.</summary>
     private async Task Tell(BackupRequest order, NodeOutcome outcome)
     {
         await _telling.WaitAsync(folder.Cancelled);
@@ -158,13 +175,18 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
         snapshots.EndArchive();
     }
 
-    /// <summary>When a backup has gone, and as the moments that are kept move on.</summary>
+    /// <summary>
+    /// A sweep is due when the set of backups or the retention changes, and periodically as the retention window
+    /// advances.
+    /// </summary>
     private bool IsSweepDue(BackupCatalog known) =>
         _swept.Backups != IdsOf(known) || _swept.KeepMs != known.Policy.KeepMs || HostClock.Now.WallMs - _swept.AtMs > IntervalMs(known.Policy);
 
     private static string IdsOf(BackupCatalog known) => $"{known.Backups.Count} {(known.Backups is [.., Manifest last] ? last.Id : "")}";
 
-    /// <summary>One that fails is due again soon.</summary>
+    /// <summary>
+    /// Deletes the files that are no longer needed. After a failure, the sweep is retried within a minute.
+    /// </summary>
     private async Task Sweep(BackupCatalog known, ClusterView view)
     {
         long nowMs = HostClock.Now.WallMs, oldestMs = known.Policy.KeepMs == 0 ? 0 : nowMs - known.Policy.KeepMs;
@@ -173,8 +195,10 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
             ledger.Compare(await logs.Look(shard, underLock: null, folder.Cancelled));
         Task Between() => troubles.Watch(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
-        // Pieces that the archive uploads during the sweep get a later label than SentMs, so they are kept.
-        await new RetentionSweep(folder, snapshots.Node, Between).Run(oldestMs, snapshots.Archive is not null, ledger.Pieces, snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
+        // Files that the archive uploads during the sweep have a time after SentMs in their names, so they are kept.
+        await new RetentionSweep(folder, snapshots.Node, Between).Run(
+            oldestMs, snapshots.Archive is not null, ledger.Pieces,
+            snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
         if (BackupScheduler.RankIn(view) == 0)
         {
             foreach (string node in (await folder.NodeFolders()).Where(node => IsOfFormerMember(node, view.Map!)))
@@ -186,5 +210,6 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
     }
 
     private static bool IsOfFormerMember(string node, ClusterMap map) =>
-        node.Split('-') is [_, string digits, _] && ushort.TryParse(digits, out ushort id) && (map.NodeOf(id) is { } member ? BackupFolder.NameOf(member) != node : map.IsRemoved(id));
+        node.Split('-') is [_, string digits, _] && ushort.TryParse(digits, out ushort id)
+            && (map.NodeOf(id) is { } member ? BackupFolder.NameOf(member) != node : map.IsRemoved(id));
 }

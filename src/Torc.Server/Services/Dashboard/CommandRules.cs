@@ -14,8 +14,8 @@ namespace Torc.Server.Services.Dashboard;
 internal readonly record struct CommandReview(string? Refusal, bool IsDestructive, bool HasSecret);
 
 /// <summary>
-/// Finds the commands that cannot work over a connection that lasts for one HTTP request, and those that deserve a
-/// question first. These rules prevent mistakes; the user's ACL rules decide what the user may do.
+/// Identifies the commands that cannot work over a connection that lasts for one HTTP request, and those that need a
+/// confirmation. These rules prevent mistakes; the user's ACL rules decide what the user may do.
 /// </summary>
 internal static partial class CommandRules
 {
@@ -30,7 +30,10 @@ internal static partial class CommandRules
         + "client|reply client|tracking client|caching client|setname client|setinfo client|capa client|no-evict "
         + "client|no-touch");
 
-    /// <summary>Scripts can run any of the others, and an absolute expiry time may be in the past.</summary>
+    /// <summary>
+    /// The commands that need a confirmation. They include scripts, which can run any command, and absolute expiry
+    /// times, which may be in the past.
+    /// </summary>
     internal static readonly FrozenSet<string> Destructive = Names(
         "flushall flushdb swapdb del unlink delex delifeq getdel rename migrate hdel hgetdel lrem ltrim srem zrem "
         + "zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xackdel xtrim xgroup|destroy xgroup|delconsumer "
@@ -49,7 +52,7 @@ internal static partial class CommandRules
         foreach (byte[] word in words)
             arguments.Add(word);
         CommandSpec? container = commands.Find(words[0]);
-        // enable-debug-command = local goes by the client's address, and a visitor behind a proxy has a local one.
+        // enable-debug-command = local checks the client's address, and a user behind a proxy appears to be local.
         if (container?.Name == "debug")
             return new CommandReview("DEBUG is not available in the dashboard. Use torc cli.", false, false);
         if (commands.FindCalled(arguments, 0) is not { } spec)
@@ -84,7 +87,10 @@ internal static partial class CommandRules
             : null;
     }
 
-    /// <summary>Null if the call does not block, or if its timeout is invalid, which the command reports.</summary>
+    /// <summary>
+    /// Returns a blocking call's timeout. Returns null if the call does not block, or if the timeout is invalid, which
+    /// the command itself reports.
+    /// </summary>
     private static double? WaitSeconds(CommandSpec spec, byte[][] words) => spec.Name switch
     {
         "xread" => Number(words, After("BLOCK", words, from: 1)) / 1000,
@@ -132,7 +138,10 @@ internal static partial class CommandRules
 
     private static FrozenSet<string> Names(string names) => names.Split(' ').ToFrozenSet(StringComparer.Ordinal);
 
-    /// <summary>Anywhere in the text, to cover WITH and comments. A match in a string only costs a question.</summary>
+    /// <summary>
+    /// Matches destructive keywords anywhere in the text, so that a leading WITH or comment cannot hide them. A false
+    /// match in a string literal only causes an extra confirmation.
+    /// </summary>
     [GeneratedRegex(
         @"\b(delete|drop|truncate|update|alter)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex SqlChange();

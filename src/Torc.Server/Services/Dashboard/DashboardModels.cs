@@ -3,8 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Torc.Server.Services.Dashboard;
 
-/// <summary>What the page asks to be run. Like all below <c>/dashboard</c> it is no interface for programs.</summary>
-/// <param name="OnAllNodes">False: on the node that is asked.</param>
+/// <summary>
+/// A command that the dashboard page asks to run. Like everything under <c>/dashboard</c>, this is not a stable API.
+/// </summary>
+/// <param name="OnAllNodes">Whether to run the command on every node, instead of only the receiving node.</param>
 /// <param name="OnNode">The ID of the only node that is to run the command.</param>
 internal sealed record CommandRequest(IReadOnlyList<string?>? Command, bool OnAllNodes, int? OnNode = null);
 
@@ -15,7 +17,7 @@ internal sealed record DataRequest(int Database, byte[][][] Commands, DataCondit
 {
     internal const int CommandsMax = 256;
 
-    /// <summary>JSON can have a null where the types allow none.</summary>
+    /// <summary>Checks the limits, and rejects nulls, which JSON can supply even for non-nullable types.</summary>
     internal bool IsValid => Commands is { Length: > 0 and <= CommandsMax } && Commands.All(IsCommand)
         && (Conditions is null || (Conditions.Length <= CommandsMax && Conditions.All(IsCondition)));
 
@@ -32,11 +34,12 @@ internal sealed record DataRequest(int Database, byte[][][] Commands, DataCondit
 /// <param name="Expected">The strings and numbers of the reply, in order and as text. A null reply has none.</param>
 internal sealed record DataCondition(byte[] Key, byte[][] Command, byte[][] Expected);
 
-/// <summary>What one node made of a command: its reply as <c>torc cli --json</c> shows it, or an error.</summary>
+/// <summary>One node's result for a command: its reply in the format of <c>torc cli --json</c>, or an error.</summary>
 internal sealed record NodeReply(int Node, JsonElement? Reply, string? Error);
 
-/// <summary>Who is logged in, and which of the dashboard's commands that user may run.</summary>
-/// <param name="IsGuest">No password or certificate has proved it.</param>
+/// <summary>The logged-in user and that user's permissions.</summary>
+/// <param name="IsGuest">True if the user was not authenticated by a password or a certificate.</param>
+/// <param name="May">The dashboard commands that the user may run.</param>
 internal sealed record DashboardUser(string User, bool IsGuest, IReadOnlyList<string> May);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

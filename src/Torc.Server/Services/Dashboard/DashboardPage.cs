@@ -5,20 +5,28 @@ using Microsoft.Net.Http.Headers;
 
 namespace Torc.Server.Services.Dashboard;
 
-/// <summary>The files of the folder <c>Page</c>, which are in the executable. They tell nothing of a cluster, so everybody may have them. They are read when first asked for.</summary>
+/// <summary>
+/// Serves the dashboard's static files, which are embedded from the <c>Page</c> folder and loaded on first use. They
+/// contain no cluster data, so they need no authentication.
+/// </summary>
 internal static class DashboardPage
 {
-    /// <summary>Only its own files and routes; no script or style in the markup, no markup from strings, and no frame around it.</summary>
-    internal const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+    /// <summary>
+    /// The Content-Security-Policy. It allows only same-origin resources, and forbids inline scripts and styles, HTML
+    /// built from strings, and framing.
+    /// </summary>
+    internal const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+        + "connect-src 'self'; base-uri 'none'; form-action 'none'; "
         + "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
     internal const string Index = "index.html";
     private const string Prefix = "dashboard/";
 
-    private static readonly Lazy<FrozenDictionary<string, (byte[] Bytes, EntityTagHeaderValue Tag)>> Files = new(() => Assembly.GetExecutingAssembly().GetManifestResourceNames()
+    private static readonly Lazy<FrozenDictionary<string, (byte[] Bytes, EntityTagHeaderValue Tag)>> Files =
+        new(() => Assembly.GetExecutingAssembly().GetManifestResourceNames()
         .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).ToFrozenDictionary(static name => name[Prefix.Length..], Read));
 
-    /// <summary>A browser asks for HTML; curl takes anything.</summary>
+    /// <summary>Whether the request explicitly accepts HTML, as browsers do and curl does not.</summary>
     internal static bool IsWantedBy(HttpRequest request) => request.Headers.Accept.ToString().Contains("text/html", StringComparison.OrdinalIgnoreCase);
 
     internal static IResult Serve(string name, HttpResponse response)

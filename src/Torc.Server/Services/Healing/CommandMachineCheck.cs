@@ -6,8 +6,8 @@ using Torc.Server.Services.Scaling;
 namespace Torc.Server.Services.Healing;
 
 /// <summary>
-/// Asks the operator's command. The exit status alone does not confirm a loss, because a script with a mistake in it
-/// often succeeds.
+/// Runs an operator-supplied command to check whether a node's machine is permanently lost. The command must print
+/// "gone", because a buggy script often exits successfully.
 /// </summary>
 internal sealed class CommandMachineCheck(string command, ILogger log, CancellationToken stopping)
     : MachineCheck(log, stopping)

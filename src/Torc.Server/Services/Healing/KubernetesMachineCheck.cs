@@ -24,7 +24,9 @@ internal sealed class KubernetesMachineCheck(
     /// <summary>Checks are 30 seconds apart. After a longer gap than this, the Node may have returned unseen.</summary>
     private static readonly TimeSpan GapMax = TimeSpan.FromMinutes(2);
 
-    /// <summary>Each check removes it, and stores it again only if it finds a loss.</summary>
+    /// <summary>
+    /// The loss that the previous check saw. Each check clears it, and sets it again only if it finds a loss.
+    /// </summary>
     private Suspicion? _suspicion;
 
     public override bool RebuildsInPlace => true;

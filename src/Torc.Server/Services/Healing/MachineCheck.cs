@@ -7,12 +7,12 @@ namespace Torc.Server.Services.Healing;
 
 /// <summary>What a check found out about a machine.</summary>
 /// <param name="IsGone">The machine will never run again.</param>
-/// <param name="Evidence">Why, for the log.</param>
+/// <param name="Evidence">The reason for the finding, which is logged.</param>
 internal readonly record struct MachineFinding(bool IsGone, string Evidence);
 
 /// <summary>
-/// Answers inquiries on the thread pool, each within a bounded time, and logs the answers. A check that fails has not
-/// confirmed anything.
+/// The base class of the self-healing checks of whether a node's machine is permanently lost. Each check runs on the
+/// thread pool with a timeout, and its result is logged. A failed check never confirms a loss.
 /// </summary>
 internal abstract partial class MachineCheck(ILogger log, CancellationToken stopping) : IMachineCheck
 {

@@ -2,17 +2,30 @@ using System.Globalization;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>What is to be said of a cluster as a whole: members that are missing, keys that lack copies, changes.</summary>
+/// <summary>
+/// Derives the cluster-wide health findings, such as members that are down, partitions with too few replicas, and
+/// topology changes.
+/// </summary>
 internal static class ClusterFindings
 {
-    /// <summary>From so far behind a data centre is told of.</summary>
+    /// <summary>The replication lag at which a data center is reported as behind.</summary>
     private const double BehindSecondsMin = 10;
 
-    /// <summary>From this share of all requests on, failures are told of.</summary>
+    /// <summary>The fraction of failed requests at which failures are reported.</summary>
     private const double FailureShareMin = 0.01;
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
-        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), outlook.PartitionsShort == 0 ? Failures(cluster) : null, Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
+        ? new[]
+        {
+            Down(cluster, outlook),
+            Short(cluster, outlook),
+            Voters(outlook),
+            outlook.PartitionsShort == 0 ? Failures(cluster) : null,
+            Backups(cluster),
+            Change(cluster, outlook),
+            Candidates(outlook),
+            Versions(cluster)
+        }.OfType<Finding>()
             .Concat(DataCentreFindings.Of(outlook))
             .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster)).Concat(Import(cluster))
             .Concat(cluster.UntaggedKeys.Select(Untagged).DistinctBy(static finding => finding.Title))
@@ -63,11 +76,18 @@ internal static class ClusterFindings
         return new Finding(Severity.Critical, "no-member", title, HealthText.Sentence(self?.Problem ?? ""), advice);
     }
 
-    /// <summary>Members that neither have a link nor answer, and that nobody has given up.</summary>
+    /// <summary>
+    /// Returns the members that have no peer link and do not answer over HTTP, except those that are being removed or
+    /// replaced.
+    /// </summary>
     internal static int[] DownOf(ClusterStatus cluster, ClusterSummary outlook) =>
-        [.. outlook.Members.Where(member => member is { IsUp: false, Role: not "gone" } && !cluster.Nodes.Any(node => node.Id == member.Id && node.State != "down")).Select(static member => member.Id)];
+        [.. outlook.Members.Where(member => member is { IsUp: false, Role: not "gone" }
+            && !cluster.Nodes.Any(node => node.Id == member.Id && node.State != "down"))
+            .Select(static member => member.Id)];
 
-    private static bool HasMajority(ClusterSummary outlook) => 2 * outlook.Members.Count(static member => member is { IsVoter: true, IsUp: true }) > outlook.Members.Count(static member => member.IsVoter);
+    private static bool HasMajority(ClusterSummary outlook) =>
+        2 * outlook.Members.Count(static member => member is { IsVoter: true, IsUp: true })
+        > outlook.Members.Count(static member => member.IsVoter);
 
     private static Finding? Down(ClusterStatus cluster, ClusterSummary outlook)
     {
@@ -78,13 +98,21 @@ internal static class ClusterFindings
         string advice = isOne
             ? "Restart it with the same command and data directory, and it will catch up."
             : "Restart them with the same commands and data directories, and they will catch up.";
-        var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down", $"{HealthText.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice) { Nodes = down };
+        var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down",
+            $"{HealthText.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice)
+        {
+            Nodes = down
+        };
 
-        // To remove what may hold the last copy of a write is nothing to be offered.
+        // Never suggest removing a node that may hold the only copy of a write.
         if (isShort || outlook.IsChanging || !HasMajority(outlook) || outlook.FailoverCandidates.Count > 0)
             return finding;
         if (isOne && outlook.Candidates is [string candidate])
-            return finding with { Advice = $"{advice} If it is permanently lost, replace it with the new node.", Change = ["replace", $"{down[0]}", candidate] };
+            return finding with
+            {
+                Advice = $"{advice} If it is permanently lost, replace it with the new node.",
+                Change = ["replace", $"{down[0]}", candidate]
+            };
         return finding with
         {
             Advice = $"{advice} If {(isOne ? "it is" : "they are")} permanently lost, "
@@ -93,7 +121,8 @@ internal static class ClusterFindings
         };
     }
 
-    private static Finding? Short(ClusterStatus cluster, ClusterSummary outlook) => outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(
+    private static Finding? Short(ClusterStatus cluster, ClusterSummary outlook) =>
+        outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(
         Severity.Critical, "copies-short",
             $"{outlook.PartitionsShort} of {cluster.Partitions} partitions have too few replicas in sync",
         "Requests for their keys fail with UNAVAILABLE at the default consistency levels.",
@@ -107,7 +136,7 @@ internal static class ClusterFindings
         Nodes = [.. outlook.Members.Where(static member => member is { IsVoter: true, IsUp: false }).Select(static member => member.Id)],
     };
 
-    /// <summary>The link and the HTTP port say different things of a member.</summary>
+    /// <summary>Reports members that are reachable over the peer link or over HTTP, but not both.</summary>
     private static IEnumerable<Finding> OutOfReach(ClusterStatus cluster, ClusterSummary outlook)
     {
         NodeStatus[] mute = Where(static (member, node) => member.IsUp && node.State == "down");
@@ -128,15 +157,21 @@ internal static class ClusterFindings
                 $"If this persists, check their logs and the network path to {unlinked[0].PeerAddress}.");
         }
 
-        NodeStatus[] Where(Func<MemberStatus, NodeStatus, bool> test) => [.. cluster.Nodes.Where(node => outlook.Members.Any(member => member.Id == node.Id && test(member, node)))];
+        NodeStatus[] Where(Func<MemberStatus, NodeStatus, bool> test) =>
+            [.. cluster.Nodes.Where(node => outlook.Members.Any(member => member.Id == node.Id && test(member, node)))];
 
         static Finding About(NodeStatus[] nodes, string kind, string what, string detail, string advice) =>
-            new(Severity.Warning, kind, $"{HealthText.Nodes(nodes.Select(static node => node.Id))} {what}", detail, advice) { Nodes = [.. nodes.Select(static node => node.Id)] };
+            new(Severity.Warning, kind,
+                $"{HealthText.Nodes(nodes.Select(static node => node.Id))} {what}", detail, advice)
+            {
+                Nodes = [.. nodes.Select(static node => node.Id)]
+            };
     }
 
     private static Finding? Failures(ClusterStatus cluster)
     {
-        double requests = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Requests ?? 0), failures = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Failures ?? 0);
+        double requests = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Requests ?? 0),
+            failures = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Failures ?? 0);
         int[] nodes = [.. cluster.Nodes.Where(static node => node.Vitals?.Load?.Failures > 0).Select(static node => node.Id)];
         return failures == 0 || failures < FailureShareMin * requests ? null : new Finding(
             Severity.Warning, "failures",
@@ -148,8 +183,12 @@ internal static class ClusterFindings
         };
     }
 
-    /// <summary>Most troubles of backups are those of the place, and all nodes tell them.</summary>
-    private static Finding? Backups(ClusterStatus cluster) => cluster.Nodes.FirstOrDefault(static node => node.Vitals?.Backup is { Problem.Length: > 0 }) is { } first
+    /// <summary>
+    /// Reports only the first node's backup problem, because most problems concern the shared destination and appear on
+    /// all nodes.
+    /// </summary>
+    private static Finding? Backups(ClusterStatus cluster) =>
+        cluster.Nodes.FirstOrDefault(static node => node.Vitals?.Backup is { Problem.Length: > 0 }) is { } first
         ? new Finding(Severity.Warning, "backup", "Backups have a problem",
             $"Node {first.Id} reports: {first.Vitals!.Backup!.Problem.TrimEnd('.')}.",
             "Run 'torc backup status'. After you fix the cause, take a backup with 'torc backup take'.")
@@ -159,10 +198,12 @@ internal static class ClusterFindings
     {
         if (!outlook.IsChanging)
             return null;
-        Work? work = cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy)?.Vitals?.Work.FirstOrDefault(static work => work is { Kind: Work.Change, EndedMs: 0 });
+        Work? work = cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy)
+            ?.Vitals?.Work.FirstOrDefault(static work => work is { Kind: Work.Change, EndedMs: 0 });
         string what = work?.What ?? "A change", progress = work is { Total: > 0 } ? $"{work.Done} of {work.Total} partitions have moved." : "";
 
-        // Between two maps a change waits for a moment, too. Cancelling frees no space, so it is not offered for that.
+        // A topology change also waits briefly between cluster maps, so warn only if a member is down or disk space is
+        // short. Canceling frees no space, so it is suggested only in the first case.
         bool waitsForNode = outlook.Waits.Count > 0
             && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" });
         string waits = string.Join(' ', outlook.Waits);
@@ -195,7 +236,8 @@ internal static class ClusterFindings
     }
 
     private static Finding? Versions(ClusterStatus cluster) =>
-        cluster.Nodes.Select(static node => node.Version).Where(static version => version.Length > 0).Distinct().Order(StringComparer.Ordinal).ToArray() is { Length: > 1 } versions
+        cluster.Nodes.Select(static node => node.Version).Where(static version => version.Length > 0)
+            .Distinct().Order(StringComparer.Ordinal).ToArray() is { Length: > 1 } versions
             ? new Finding(Severity.Notice, "versions", "Nodes run different versions",
                 $"The versions are {string.Join(" and ", versions)}.", "Finish the upgrade, one node at a time.")
             : null;

@@ -6,10 +6,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>Makes a member's <see cref="ClusterSummary"/> of its view.</summary>
+/// <summary>Builds a <see cref="ClusterSummary"/> from a member's view of the cluster.</summary>
 internal static class ClusterSummaries
 {
-    /// <summary>Null for a node that is no member.</summary>
+    /// <summary>Returns the summary, or null if the node is not a member.</summary>
     internal static ClusterSummary? Of(ClusterView view, Func<int, bool> isCompleteHere)
     {
         if (view is not { Membership: MembershipState.Member, Map: { } map })
@@ -26,7 +26,8 @@ internal static class ClusterSummaries
         return new ClusterSummary
         {
             Members = [.. map.Nodes.Select(node =>
-                new MemberStatus(node.Id, node.State.ToString().ToLowerInvariant(), view.IsUp(node.Id), map.Voters.Contains(node.Id), view.HasSlowDisk(node.Id)))],
+                new MemberStatus(node.Id, node.State.ToString().ToLowerInvariant(), view.IsUp(node.Id),
+                    map.Voters.Contains(node.Id), view.HasSlowDisk(node.Id)))],
             PartitionsShort = isShort,
             PartitionsAtRisk = atRisk,
             PartitionsDegraded = degraded,
@@ -68,7 +69,11 @@ internal static class ClusterSummaries
             node == view.Self ? isCompleteHere(partition) : view.IsUp(node) && view.IsPeerComplete(node, partition);
     }
 
-    /// <summary>How many more replicas of a partition count than a level takes, for a client in the data centre <paramref name="here"/>; below 0: too few.</summary>
+    /// <summary>
+    /// Returns by how many the usable replicas of a partition exceed the number that a consistency level requires, for
+    /// a client in the data center <paramref name="here"/>. A replica counts as usable if it is up and in sync. A
+    /// negative result means that there are too few.
+    /// </summary>
     internal static int Spare(ConsistencyLevel level, (int DataCentre, bool Counts)[] replicas, int here) =>
         replicas.Where(replica => !Levels.IsLocal(level) || replica.DataCentre == here)
             .GroupBy(replica => level == ConsistencyLevel.EachQuorum ? replica.DataCentre : 0)

@@ -7,7 +7,7 @@ namespace Torc.Server.Services.Health;
 /// The last hour of a node's load, for the dashboard's charts. Points lie at multiples of <see cref="StepMs"/>, so that
 /// the points of all nodes can be added up. One thread records, and any thread may read.
 /// </summary>
-/// <param name="read">Fills in the counters, but for the time.</param>
+/// <param name="read">Fills in all fields of a sample except its time.</param>
 internal sealed class LoadHistory(Action<LoadCounts> read)
 {
     internal const int StepMs = 2_000;
@@ -20,10 +20,10 @@ internal sealed class LoadHistory(Action<LoadCounts> read)
     private long _step;
     private volatile LoadPoint? _recent;
 
-    /// <summary>Over the last five steps; null before the first.</summary>
+    /// <summary>The load over the last five steps, or null until one step has completed.</summary>
     internal LoadPoint? Recent => _recent;
 
-    /// <summary>More often than once a step.</summary>
+    /// <summary>Takes a sample if a new step has begun. Call it more often than once per step.</summary>
     internal void Look(Instant now)
     {
         if (now.WallMs / StepMs == _step)
@@ -40,7 +40,7 @@ internal sealed class LoadHistory(Action<LoadCounts> read)
         _looks++;
     }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>Returns the points of the given number of recent seconds, oldest first.</summary>
     internal LoadPoint[] Last(int seconds)
     {
         lock (_points)

@@ -3,25 +3,33 @@ using Torc.Server.Platform.Text;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>What nodes say of themselves, as findings. Nodes with the same trouble share one.</summary>
+/// <summary>
+/// Derives health findings from the nodes' own status reports. Nodes with the same problem share one finding.
+/// </summary>
 internal static class NodeFindings
 {
     private const double BusyShareMin = 0.9;
     private const long SlowMicrosMin = 1_000_000;
 
-    /// <summary>A second. With fewer, one long query would be the p99.</summary>
+    /// <summary>
+    /// The minimum requests per second for a latency finding. At a lower rate, a single slow query would determine the
+    /// p99.
+    /// </summary>
     private const double SlowRequestsMin = 20;
 
     private const double DiskShareLow = 0.1;
     private const long DiskBytesLow = 1L << 30;
 
-    /// <summary>A tenth of a very large disk is still much, unless the node is as large.</summary>
+    /// <summary>
+    /// Whether disk space is low. A tenth of a very large disk is still plenty, so the free space must also be below 1
+    /// GiB or the size of the node's data.
+    /// </summary>
     private static bool IsDiskLow(NodeStatus node) => node.Vitals is { IsDiskFull: false, DiskSizeBytes: > 0 } vitals
         && vitals.DiskFreeBytes < DiskShareLow * vitals.DiskSizeBytes && vitals.DiskFreeBytes < Math.Max(DiskBytesLow, node.DiskBytes);
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster)
     {
-        // A node that is no member was told of already, and its idea of the others is old or none.
+        // If the answering node is not a member, that is reported elsewhere, and its view of the others is unreliable.
         NodeStatus[] nodes = cluster.Outlook is null ? [] : [.. cluster.Nodes.Where(static node => node.State != "down")];
         NodeStatus[] told = [];
         foreach (Rule rule in Rules(cluster))
@@ -30,10 +38,15 @@ internal static class NodeFindings
                 continue;
             told = rule.ExplainsProblem ? [.. told, .. found] : told;
             int[] ids = [.. found.Select(static node => node.Id)];
-            yield return new Finding(rule.Severity, rule.Kind, $"{HealthText.Nodes(ids)} {(ids.Length == 1 ? rule.OfOne : rule.OfSeveral)}", rule.Detail(found), rule.Advice) { Nodes = ids };
+            yield return new Finding(rule.Severity, rule.Kind,
+                $"{HealthText.Nodes(ids)} {(ids.Length == 1 ? rule.OfOne : rule.OfSeveral)}",
+                rule.Detail(found), rule.Advice)
+            {
+                Nodes = ids
+            };
         }
 
-        // Too few nodes for a quorum is a problem of each, and one finding of the cluster.
+        // Every node reports a lost quorum as its problem, but a single cluster finding already covers that.
         foreach (NodeStatus node in nodes.Except(told).Where(node => node.Problem.Length > 0 && cluster.Outlook!.PartitionsShort == 0))
             yield return new Finding(Severity.Warning, "not-ready", $"Node {node.Id} is not ready",
                 HealthText.Sentence(node.Problem), "If this persists, check its log.")
@@ -66,7 +79,8 @@ internal static class NodeFindings
         new(Severity.Warning, "disk-low", "is running out of disk space", "are running out of disk space", IsDiskLow,
             static found => $"Only {ByteSize.Format(found.Min(static node => node.Vitals!.DiskFreeBytes))} is free.",
                 "Free space, enlarge the disk, or add nodes.") { ExplainsProblem = false },
-        new(Severity.Warning, "disk-slow", "has a slow disk", "have slow disks", node => cluster.Outlook!.Members.Any(member => member.Id == node.Id && member.HasSlowDisk),
+        new(Severity.Warning, "disk-slow", "has a slow disk", "have slow disks",
+            node => cluster.Outlook!.Members.Any(member => member.Id == node.Id && member.HasSlowDisk),
             static _ => "Requests go to other nodes where possible.",
                 "Check the disk and the load on the machine.") { ExplainsProblem = false },
         new(Severity.Warning, "index-memory", "has too little memory for an index",
@@ -89,13 +103,19 @@ internal static class NodeFindings
                 "Check the hot keys. If all nodes are busy, add nodes.") { ExplainsProblem = false },
     ];
 
-    /// <summary>A node that is down blocks the collection of tombstones, which may be what takes the space.</summary>
+    /// <summary>
+    /// Prepends advice about nodes that are down, because they block tombstone collection, and tombstones may be what
+    /// fills the space.
+    /// </summary>
     private static string WithDownNodes(ClusterStatus cluster, string advice) =>
         cluster.Outlook is { } outlook && ClusterFindings.DownOf(cluster, outlook) is { Length: > 0 } down
             ? $"Start or remove {HealthText.Nodes(down, "node")} first, so that tombstones can be collected. {advice}"
             : advice;
 
-    /// <summary>A node's warning tells what is so, and in its last sentence what mends it. Those with the same remedy are one finding, in the words of the first node.</summary>
+    /// <summary>
+    /// Turns the nodes' security warnings into findings. A warning's last sentence is its remedy. Warnings with the
+    /// same remedy become one finding, with the first node's wording.
+    /// </summary>
     private static IEnumerable<Finding> Warnings(NodeStatus[] nodes) =>
         from node in nodes
         from warning in node.Warnings
@@ -109,9 +129,14 @@ internal static class NodeFindings
             HealthText.Sentence(same.First().What), HealthText.Sentence(same.Key))
         { Nodes = ids };
 
-    private sealed record Rule(Severity Severity, string Kind, string OfOne, string OfSeveral, Predicate<NodeStatus> Applies, Func<NodeStatus[], string> Detail, string Advice)
+    private sealed record Rule(
+        Severity Severity, string Kind, string OfOne, string OfSeveral, Predicate<NodeStatus> Applies,
+        Func<NodeStatus[], string> Detail, string Advice)
     {
-        /// <summary><see cref="NodeStatus.Problem"/> says the same.</summary>
+        /// <summary>
+        /// Whether the finding already covers <see cref="NodeStatus.Problem"/>, so that no separate "not ready" finding
+        /// is needed.
+        /// </summary>
         internal bool ExplainsProblem { get; init; } = true;
     }
 }

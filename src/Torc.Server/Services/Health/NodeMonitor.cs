@@ -11,8 +11,11 @@ using Torc.Server.Services.Backups;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>Keeps what a node tells of its recent past. It has no thread: the node's ticks call it, and find nothing new most times.</summary>
-/// <param name="directory">Of the data; null without one.</param>
+/// <summary>
+/// Records a node's recent load and background work for status reports. It has no thread of its own: the node's timer
+/// calls it, and most calls find nothing new.
+/// </summary>
+/// <param name="directory">The data directory, or null if there is none.</param>
 internal sealed class NodeMonitor(TorcNode node, string? directory)
 {
     private readonly LoadHistory _load = new(counts =>
@@ -30,7 +33,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
 
     private Instant Now => node.View.Clock.Correct(HostClock.Now);
 
-    /// <summary>With each tick: changes and repairs may be over within a second.</summary>
+    /// <summary>Called on every tick, because a topology change or a repair can finish within a second.</summary>
     internal void Tick()
     {
         ClusterView view = node.View;
@@ -43,14 +46,19 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             SeeRepairs();
     }
 
-    /// <summary>Once a second, from the same thread.</summary>
+    /// <summary>
+    /// Samples the load and the repair progress. Called once a second, on the same thread as <see cref="Tick"/>.
+    /// </summary>
     internal void Look()
     {
         _load.Look(Now);
         SeeRepairs();
     }
 
-    /// <summary>Asks the file system, so not on an event loop. Both are 0 where it does not tell.</summary>
+    /// <summary>
+    /// Returns the free and total disk space, or zeros if they are unknown. It may block, so do not call it on an event
+    /// loop.
+    /// </summary>
     internal (long Free, long Size) DiskRoom()
     {
         if (directory is null)
@@ -66,7 +74,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
         }
     }
 
-    /// <param name="seconds">Of history.</param>
+    /// <param name="seconds">The length of the load history to include.</param>
     internal NodeVitals Vitals(StorageTotals totals, BackupState? backup, int seconds)
     {
         (long free, long size) = DiskRoom();
@@ -90,7 +98,9 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             PeerDownSeconds = healing.DownSeconds,
             HealingPlan = healing.Plan,
             IndexPartsGivenUp = node.Indexes.Figures.GivenUp,
-            Backup = backup is null ? null : new BackupVitals(backup.Policy.EveryMs, backup.UnderWay.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs, backup.Problem),
+            Backup = backup is null ? null : new BackupVitals(
+                backup.Policy.EveryMs, backup.UnderWay.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs,
+                backup.Problem),
             Work = Work.All,
         };
     }

@@ -7,5 +7,6 @@ internal static class ReplicationLag
         cluster.Nodes.SelectMany(static node => node.RemoteDataCentres, static (node, lag) => (From: node.DataCentre, Lag: lag))
             .GroupBy(static report => (report.From, To: report.Lag.DataCentre))
             .OrderBy(static pair => pair.Key.From, StringComparer.Ordinal).ThenBy(static pair => pair.Key.To, StringComparer.Ordinal)
-            .Select(static pair => (pair.Key.From, pair.Key.To, pair.Max(static report => report.Lag.BehindSeconds), pair.Sum(static report => report.Lag.HintBytes)));
+            .Select(static pair => (pair.Key.From, pair.Key.To, pair.Max(static report => report.Lag.BehindSeconds),
+                pair.Sum(static report => report.Lag.HintBytes)));
 }

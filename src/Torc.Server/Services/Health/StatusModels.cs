@@ -4,14 +4,17 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Services.Health;
 
 /// <summary>
-/// One node as <c>GET /v1/node</c> tells of itself and <c>GET /v1/status</c> lists it. Names and types are an interface
-/// that programs read: add, never change.
+/// The status of one node, as returned by <c>GET /v1/node</c> and listed by <c>GET /v1/status</c>. The property names
+/// and types are a public JSON API, so add new ones but never change existing ones.
 /// </summary>
 public sealed record NodeStatus
 {
     public required int Id { get; init; }
 
-    /// <summary>starting, forming, up, down (no answer), or incomplete (up, and some partitions still being repaired).</summary>
+    /// <summary>
+    /// The node's state, such as starting, forming, up, down (not responding), or incomplete (up, but some replicas are
+    /// still catching up).
+    /// </summary>
     public required string State { get; init; }
 
     public required string PeerAddress { get; init; }
@@ -20,7 +23,10 @@ public sealed record NodeStatus
 
     public required string HttpAddress { get; init; }
 
-    /// <summary>Where cluster clients are sent; empty for a node without a port for them, and until it was linked.</summary>
+    /// <summary>
+    /// The address for cluster clients. Empty if the node has no cluster port, or has not connected to the answering
+    /// node yet.
+    /// </summary>
     public string ClusterAddress { get; init => field = value ?? ""; } = "";
 
     public required string DataCentre { get; init; }
@@ -29,7 +35,9 @@ public sealed record NodeStatus
 
     public required int Weight { get; init; }
 
-    /// <summary>The following are zero or empty for a node that did not answer.</summary>
+    /// <summary>
+    /// The process ID. This and the following properties are zero or empty if the node did not answer.
+    /// </summary>
     public int ProcessId { get; init; }
 
     public ulong Epoch { get; init; }
@@ -37,7 +45,7 @@ public sealed record NodeStatus
     /// <summary>Live keys of the node's replicas; the same key counts on each of its replicas.</summary>
     public long Keys { get; init; }
 
-    /// <summary>Bytes of their records.</summary>
+    /// <summary>The size of the live records.</summary>
     public long Bytes { get; init; }
 
     public long DiskBytes { get; init; }
@@ -56,23 +64,31 @@ public sealed record NodeStatus
 
     public string Storage { get; init; } = "";
 
-    /// <summary>How far each other data centre is behind what this node coordinated. Empty from a node of an older version.</summary>
+    /// <summary>
+    /// How far each other data center lags behind the writes that this node coordinated. Older versions report none.
+    /// </summary>
     public IReadOnlyList<LagStatus> RemoteDataCentres { get; init => field = value ?? []; } = [];
 
-    /// <summary>What is wrong, in one line; empty when nothing is.</summary>
+    /// <summary>A one-line description of the node's problem, or empty.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>What does not keep the node from working, and has to be seen to: an open port, a certificate near its end. A line each.</summary>
+    /// <summary>
+    /// One line for each issue that needs attention but does not stop the node, such as an unprotected port or an
+    /// expiring certificate.
+    /// </summary>
     public IReadOnlyList<string> Warnings { get; init => field = value ?? []; } = [];
 
-    /// <summary>Null while no port of the node takes TLS.</summary>
+    /// <summary>The TLS status, or null if no port uses TLS.</summary>
     public TlsStatus? Tls { get; init; }
 
-    /// <summary>Null from a node that does not serve yet, or is of an older version.</summary>
+    /// <summary>Load and resource usage. Null if the node is not serving yet, or runs an older version.</summary>
     public NodeVitals? Vitals { get; init; }
 }
 
-/// <summary>How far a data centre is behind: the age of the oldest write that one of its replicas has not answered, and bytes of writes kept for it.</summary>
+/// <summary>
+/// The replication lag of a data center: the age of the oldest write that one of its replicas has not acknowledged, and
+/// the size of the hints stored for it.
+/// </summary>
 public sealed record LagStatus(string DataCentre, double BehindSeconds, long HintBytes);
 
 /// <summary>The cluster as one node sees it: <c>GET /v1/status</c>.</summary>
@@ -88,40 +104,47 @@ public sealed record ClusterStatus
 
     public required int ReplicationFactor { get; init; }
 
-    /// <summary>The same with its parts: "3", or a number for each data centre, "dc1:3,dc2:2". Empty from a node of an older version.</summary>
+    /// <summary>
+    /// The replication factor as text: "3", or per data center as in "dc1:3,dc2:2". Older versions leave it empty.
+    /// </summary>
     public string Copies { get; init => field = value ?? ""; } = "";
 
     public required int Partitions { get; init; }
 
     public required IReadOnlyList<NodeStatus> Nodes { get; init; }
 
-    /// <summary>Null from a node that is no member, or is of an older version.</summary>
+    /// <summary>
+    /// The answering node's summary of membership and availability. Null if it is not a member, or runs an older
+    /// version.
+    /// </summary>
     public ClusterSummary? Outlook { get; init; }
 
     /// <summary>The busy keys that are slow because they have no hash tag.</summary>
     public IReadOnlyList<UntaggedKeysStatus> UntaggedKeys { get; init => field = value ?? []; } = [];
 
-    /// <summary>What all this comes to. Null from a node of an older version.</summary>
+    /// <summary>The overall health assessment. Older versions leave it null.</summary>
     public Verdict? Verdict { get; init; }
 }
 
 /// <summary>Busy keys that are used together but stored apart. Names are escaped as in redis-cli.</summary>
 /// <param name="Prefix">Empty if the keys have no common prefix, or if there are no examples.</param>
-/// <param name="Examples">A few of the keys, without those that the visitor may not read.</param>
+/// <param name="Examples">A few of the keys, excluding those that the requesting user may not read.</param>
 public sealed record UntaggedKeysStatus(int Database, string Prefix, IReadOnlyList<string> Examples);
 
 /// <summary>One partition and the nodes that hold it, in order of preference.</summary>
 public sealed record PartitionStatus(int Partition, int FirstSlot, int LastSlot, IReadOnlyList<int> Replicas)
 {
-    /// <summary>Those that are to hold it when the change under way is over; left out where it does not move.</summary>
+    /// <summary>The replicas after the current topology change. Omitted if the partition is not moving.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<int>? Next { get; init; }
 }
 
-/// <summary>A node's part of the ring.</summary>
+/// <summary>A node's share of the partitions.</summary>
+/// <param name="Replicas">The number of partitions that the node stores.</param>
+/// <param name="Firsts">The number of partitions for which the node is the first (preferred) replica.</param>
 public sealed record ShareStatus(int Node, string RespAddress, string DataCentre, string Rack, int Weight, int Replicas, int Firsts);
 
-/// <summary>Who owns what: <c>GET /v1/ring</c>.</summary>
+/// <summary>The assignment of partitions to nodes: <c>GET /v1/ring</c>.</summary>
 public sealed record RingStatus
 {
     public required string ClusterId { get; init; }
@@ -130,7 +153,9 @@ public sealed record RingStatus
 
     public required int ReplicationFactor { get; init; }
 
-    /// <summary>The same with its parts: "3", or a number for each data centre, "dc1:3,dc2:2". Empty from a node of an older version.</summary>
+    /// <summary>
+    /// The replication factor as text: "3", or per data center as in "dc1:3,dc2:2". Older versions leave it empty.
+    /// </summary>
     public string Copies { get; init => field = value ?? ""; } = "";
 
     public required IReadOnlyList<ShareStatus> Nodes { get; init; }
@@ -138,7 +163,7 @@ public sealed record RingStatus
     public required IReadOnlyList<PartitionStatus> Partitions { get; init; }
 }
 
-/// <summary>The JSON of these types: camel case, generated serializers.</summary>
+/// <summary>The source-generated JSON serializers for the status types.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
 [JsonSerializable(typeof(NodeStatus))]
 [JsonSerializable(typeof(ClusterStatus))]

@@ -2,47 +2,55 @@ using System.Text.Json.Serialization;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>In order: the last is the worst.</summary>
+/// <summary>
+/// The severity of a finding, in increasing order. <see cref="Well"/> means that the cluster is healthy.
+/// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<Severity>))]
 public enum Severity
 {
     [JsonStringEnumMemberName("well")]
     Well,
 
-    /// <summary>Worth knowing; nobody has to get up for it.</summary>
+    /// <summary>Informational, and needs no urgent action.</summary>
     [JsonStringEnumMemberName("notice")]
     Notice,
 
-    /// <summary>Clients are served, and somebody has to see to it.</summary>
+    /// <summary>Clients are still served, but an operator needs to act.</summary>
     [JsonStringEnumMemberName("warning")]
     Warning,
 
-    /// <summary>Clients are refused.</summary>
+    /// <summary>Client requests are being refused.</summary>
     [JsonStringEnumMemberName("critical")]
     Critical,
 }
 
-/// <summary>One thing that is not as it should be, or that goes on.</summary>
-/// <param name="Kind">A word for programs, such as <c>node-down</c>.</param>
-/// <param name="Title">What it is, without a full stop.</param>
-/// <param name="Detail">What follows from it; may be empty.</param>
-/// <param name="Advice">What to do.</param>
+/// <summary>One result of the health assessment: a problem, or an operation in progress.</summary>
+/// <param name="Kind">A machine-readable code, such as <c>node-down</c>.</param>
+/// <param name="Title">A short description, without a final period.</param>
+/// <param name="Detail">The consequences, or empty.</param>
+/// <param name="Advice">The recommended action.</param>
 public sealed record Finding(Severity Severity, string Kind, string Title, string Detail, string Advice)
 {
-    /// <summary>The kind of <see cref="NodeStatus.Warnings"/>.</summary>
+    /// <summary>The kind of the findings that come from <see cref="NodeStatus.Warnings"/>.</summary>
     public const string Security = "security";
 
-    /// <summary>Those that it is about.</summary>
+    /// <summary>The IDs of the affected nodes.</summary>
     public IReadOnlyList<int> Nodes { get; init => field = value ?? []; } = [];
 
-    /// <summary>The change that the advice ends with, as the words after <c>torc</c> or <c>TORC.CLUSTER</c>; empty without one.</summary>
+    /// <summary>
+    /// The topology change that the advice suggests, as arguments for <c>torc</c> or <c>TORC.CLUSTER</c>. Empty if
+    /// there is none.
+    /// </summary>
     public IReadOnlyList<string> Change { get; init => field = value ?? []; } = [];
 }
 
-/// <summary>Whether all is well, what is not, and what to do: for the dashboard, <c>torc status</c> and <c>GET /v1/status</c>. It follows from the status alone.</summary>
-/// <param name="Severity">Of the worst finding.</param>
-/// <param name="Summary">What it all means for clients.</param>
-/// <param name="Findings">The worst first.</param>
+/// <summary>
+/// The overall health of the cluster, with its problems and their remedies, for the dashboard, <c>torc status</c> and
+/// <c>GET /v1/status</c>. It is computed from the cluster status alone.
+/// </summary>
+/// <param name="Severity">The severity of the worst finding.</param>
+/// <param name="Summary">The impact on clients.</param>
+/// <param name="Findings">The findings, most severe first.</param>
 public sealed record Verdict(Severity Severity, string Headline, string Summary, IReadOnlyList<Finding> Findings)
 {
     public static Verdict Of(ClusterStatus cluster)

@@ -3,36 +3,36 @@ using Torc.Node.Replication.Paging;
 
 namespace Torc.Server.Services.Health;
 
-/// <summary>Something that takes a while, as one node saw it.</summary>
+/// <summary>A long-running operation (a topology change, a repair or a catch-up) as one node observed it.</summary>
 /// <param name="Kind"><see cref="Change"/>, <see cref="Repair"/> or <see cref="CatchUp"/>.</param>
-/// <param name="What">For people.</param>
-/// <param name="BeganMs">Of Unix time.</param>
+/// <param name="What">A human-readable description.</param>
+/// <param name="BeganMs">The start time in Unix milliseconds.</param>
 public sealed record Work(string Kind, string What, long BeganMs)
 {
     public const string Change = "change", Repair = "repair", CatchUp = "catch-up";
 
-    /// <summary>0 while it goes on.</summary>
+    /// <summary>The end time, or 0 while the operation is running.</summary>
     public long EndedMs { get; init; }
 
-    /// <summary>Partitions; of a repair, copies to compare with one other replica each.</summary>
+    /// <summary>The number of partitions to process or, for a repair, the number of replica pairs to compare.</summary>
     public long Total { get; init; }
 
     public long Done { get; init; }
 
-    /// <summary>Of a repair: those that could not be compared.</summary>
+    /// <summary>For a repair, the number of replica pairs that could not be compared.</summary>
     public long Skipped { get; init; }
 
-    /// <summary>Rows that the node fetched meanwhile.</summary>
+    /// <summary>The rows that the node fetched during the operation.</summary>
     public long Rows { get; init; }
 }
 
-/// <summary>How a node that serves is doing: a part of <c>GET /v1/node</c>.</summary>
+/// <summary>The load and resource usage of a serving node, as part of <c>GET /v1/node</c>.</summary>
 public sealed record NodeVitals
 {
-    /// <summary>Of the last ten seconds; null in the first moments.</summary>
+    /// <summary>The load over the last ten seconds. Null right after startup.</summary>
     public LoadPoint? Load { get; init; }
 
-    /// <summary>Oldest first, as far back as <c>?seconds=</c> asks.</summary>
+    /// <summary>The load history for the period that <c>?seconds=</c> requests, oldest first.</summary>
     public IReadOnlyList<LoadPoint> History { get; init => field = value ?? []; } = [];
 
     public int Processors { get; init; }
@@ -40,10 +40,12 @@ public sealed record NodeVitals
     /// <summary>Resident memory of the process.</summary>
     public long MemoryBytes { get; init; }
 
-    /// <summary><c>maxmemory</c>, else what the machine or the container has.</summary>
+    /// <summary>The value of <c>maxmemory</c>, or else the memory of the machine or container.</summary>
     public long MemoryBytesMax { get; init; }
 
-    /// <summary>Of the data directory's file system; both 0 without one.</summary>
+    /// <summary>
+    /// The free space on the data directory's file system. This and the size are 0 without a data directory.
+    /// </summary>
     public long DiskFreeBytes { get; init; }
 
     public long DiskSizeBytes { get; init; }
@@ -52,61 +54,69 @@ public sealed record NodeVitals
 
     public bool IsMemoryFull { get; init; }
 
-    /// <summary>How far its clock is ahead of the others', where that is more than is allowed.</summary>
+    /// <summary>How far the node's clock is ahead of its peers' clocks, or 0 if the skew is within the limit.</summary>
     public long ClockErrorMs { get; init; }
 
     public long DamagedSegments { get; init; }
 
-    /// <summary>Of writes that it keeps for replicas that are down.</summary>
+    /// <summary>The size of the hints that the node stores for replicas that are down.</summary>
     public long HintBytes { get; init; }
 
     /// <summary>Tombstones that have not been collected yet.</summary>
     public long Tombstones { get; init; }
 
-    /// <summary>Null from a node of a version without paged values.</summary>
+    /// <summary>Statistics of large collections that are paged to disk. Older versions leave it null.</summary>
     public PagingFigures? Paging { get; init; }
 
-    /// <summary>For how long the member that has been down longest has been down, as far as this node knows.</summary>
+    /// <summary>The longest current downtime of any member, as far as this node knows.</summary>
     public long PeerDownSeconds { get; init; }
 
     /// <summary>What self-healing does or waits for. Empty unless a member is down and this node runs it.</summary>
     public string HealingPlan { get; init => field = value ?? ""; } = "";
 
+    /// <summary>The indexes that did not fit into <c>index-memory-max</c>, counted once per shard.</summary>
     public long IndexPartsGivenUp { get; init; }
 
-    /// <summary>Only the nodes that hold a replica of the cluster's record of imports can report one.</summary>
+    /// <summary>
+    /// Whether an import is unfinished. Only the replicas of the cluster's import record can report this.
+    /// </summary>
     public bool HasUnfinishedImport { get; init; }
 
-    /// <summary>Null from a node without a <c>backup-place</c>.</summary>
+    /// <summary>The backup status, or null if the node has no backup destination (<c>backup-place</c>).</summary>
     public BackupVitals? Backup { get; init; }
 
-    /// <summary>What goes on, then the last that ended, newest first.</summary>
+    /// <summary>The running operations, followed by the most recently finished ones, newest first.</summary>
     public IReadOnlyList<Work> Work { get; init => field = value ?? []; } = [];
 }
 
-/// <summary>Times are Unix milliseconds, and 0 where there is none.</summary>
-/// <param name="EveryMs">Between scheduled backups.</param>
-/// <param name="Problem">In words; empty when all is well.</param>
+/// <summary>A node's backup status. Times are in Unix milliseconds, where 0 means none.</summary>
+/// <param name="EveryMs">The interval between scheduled backups.</param>
+/// <param name="Problem">A description of the current problem, or empty.</param>
 public sealed record BackupVitals(long EveryMs, bool IsUnderWay, long LastCompleteMs, long ArchivedUntilMs, string Problem);
 
-/// <summary>What the controller of scaling was told. Its reasons are for who may run <c>TORC.AUTOSCALE STATUS</c>.</summary>
+/// <summary>
+/// The autoscaler's configuration. The reasons for its decisions are omitted, because they require permission to run
+/// <c>TORC.AUTOSCALE STATUS</c>.
+/// </summary>
 /// <param name="Mode">off, suggest, on or paused.</param>
 public sealed record ScalingSummary(string Mode, int NodesMin, int NodesMax);
 
-/// <summary>What the answering node thinks of a member.</summary>
-/// <param name="Role">normal, joining, leaving or gone.</param>
-/// <param name="IsUp">The answering node is linked with it.</param>
+/// <summary>A member as the answering node sees it.</summary>
+/// <param name="Role">normal, joining, leaving, or gone (being removed or replaced).</param>
+/// <param name="IsUp">Whether the answering node is connected to the member.</param>
 public sealed record MemberStatus(int Id, string Role, bool IsUp, bool IsVoter, bool HasSlowDisk);
 
-/// <summary>What a member knows of its cluster without asking: a part of <c>GET /v1/status</c>.</summary>
+/// <summary>A member's local view of its cluster, as part of <c>GET /v1/status</c>.</summary>
 public sealed record ClusterSummary
 {
     public required IReadOnlyList<MemberStatus> Members { get; init; }
 
-    /// <summary>Partitions with too few whole replicas up for the default levels of keyspace 0.</summary>
+    /// <summary>
+    /// Partitions with too few replicas up and in sync for the default consistency levels of database 0.
+    /// </summary>
     public int PartitionsShort { get; init; }
 
-    /// <summary>Partitions that lack a replica, and cannot spare another.</summary>
+    /// <summary>Partitions that are missing a replica, and would become unavailable if another failed.</summary>
     public int PartitionsAtRisk { get; init; }
 
     /// <summary>Partitions with at least one replica on a node that is down.</summary>
@@ -128,12 +138,14 @@ public sealed record ClusterSummary
     /// <summary>Data centers that were declared lost, and await their failback.</summary>
     public IReadOnlyList<string> LostDataCentres { get; init => field = value ?? []; } = [];
 
-    /// <summary>A data center that has fenced this side and was fenced by it. Normally empty.</summary>
+    /// <summary>
+    /// In a split brain, the other data center: each side has declared the other lost. Normally empty.
+    /// </summary>
     public string SplitFrom { get; init => field = value ?? ""; } = "";
 
-    /// <summary>The change under way waits for memory or disk space on some node.</summary>
+    /// <summary>Whether the topology change in progress is waiting for memory or disk space on some node.</summary>
     public bool WaitsForSpace { get; init; }
 
-    /// <summary>Why the change under way does not go on, a sentence each.</summary>
+    /// <summary>The reasons why the topology change in progress is blocked, one sentence each.</summary>
     public IReadOnlyList<string> Waits { get; init => field = value ?? []; } = [];
 }

@@ -35,7 +35,10 @@ internal static class WaitingCost
         };
     }
 
-    /// <summary>Null during the first minute, which an ordinary restart may take.</summary>
+    /// <summary>
+    /// Describes the accumulated tombstones and hints. Returns null during the first minute of downtime, which an
+    /// ordinary restart may take.
+    /// </summary>
     private static string? Backlog(NodeVitals[] vitals)
     {
         long minutes = vitals.Select(static node => node.PeerDownSeconds).DefaultIfEmpty().Max() / 60;

@@ -4,8 +4,8 @@ using Torc.Core.Maps;
 namespace Torc.Server.Services.Health;
 
 /// <summary>
-/// Follows changes, repairs and catching up from their beginning to their end. The map tells only what is left of a change: how much that was at first is known to
-/// who saw it begin. One thread tells, any may ask.
+/// Tracks the progress of topology changes, repairs and catch-ups. The cluster map shows only the remaining work of a
+/// change, so the total has to be remembered from its start. One thread updates the log, and any thread may read it.
 /// </summary>
 internal sealed class WorkLog
 {
@@ -16,10 +16,10 @@ internal sealed class WorkLog
     private long _rowsSeen, _rowsBeforeRepair, _rowsBeforeCatchUp;
     private volatile Work[] _all = [];
 
-    /// <summary>Is told of each that ended.</summary>
+    /// <summary>Raised when an operation finishes.</summary>
     internal event Action<Work>? Ended;
 
-    /// <summary>What goes on, then the last that ended, newest first.</summary>
+    /// <summary>The running operations, followed by the most recently finished ones, newest first.</summary>
     internal IReadOnlyList<Work> All => _all;
 
     internal void SeeMap(ClusterMap map, long wallMs)
@@ -30,16 +30,27 @@ internal sealed class WorkLog
         Follow(ref _change, _change is null ? null : WithLeft(_change, left), map.IsChanging, wallMs);
     }
 
-    /// <param name="hasRequestEnded">A repair that was asked for has ended since the last time, perhaps before it was seen.</param>
+    /// <param name="hasRequestEnded">
+    /// Whether a manually requested repair has finished since the last call, possibly without ever being observed.
+    /// </param>
     internal void SeeRepairs(RepairObservation sight, bool hasRequestEnded, long wallMs)
     {
         if (_repair is null && (sight.IsRequested || hasRequestEnded))
             (_repair, _rowsBeforeRepair) = (new Work(Work.Repair, "Repair", wallMs), _rowsSeen);
-        Follow(ref _repair, _repair is null ? null : _repair with { Total = sight.Pairs, Done = sight.Done, Skipped = sight.Skipped, Rows = sight.Rows - _rowsBeforeRepair }, sight.IsRequested, wallMs);
+        Follow(ref _repair, _repair is null ? null : _repair with
+        {
+            Total = sight.Pairs,
+            Done = sight.Done,
+            Skipped = sight.Skipped,
+            Rows = sight.Rows - _rowsBeforeRepair
+        }, sight.IsRequested, wallMs);
 
         if (_catchUp is null && sight.Incomplete > 0)
             (_catchUp, _rowsBeforeCatchUp) = (new Work(Work.CatchUp, "Catching up", wallMs), _rowsSeen);
-        Follow(ref _catchUp, _catchUp is null ? null : WithLeft(_catchUp, sight.Incomplete) with { Rows = sight.Rows - _rowsBeforeCatchUp }, sight.Incomplete > 0, wallMs);
+        Follow(ref _catchUp, _catchUp is null
+            ? null
+            : WithLeft(_catchUp, sight.Incomplete) with { Rows = sight.Rows - _rowsBeforeCatchUp },
+            sight.Incomplete > 0, wallMs);
         _rowsSeen = sight.Rows;
     }
 
@@ -48,7 +59,8 @@ internal sealed class WorkLog
     private static string Describe(ClusterMap map)
     {
         string[] parts = [.. map.Nodes.Where(static node => node.State != NodeState.Normal).GroupBy(static node => node.State).Select(static same =>
-            $"{same.Key switch { NodeState.Joining => "Join", NodeState.Leaving => "Leave", _ => "Removal" }} of {HealthText.Nodes(same.Select(static node => (int)node.Id), "node")}")];
+            $"{same.Key switch { NodeState.Joining => "Join", NodeState.Leaving => "Leave", _ => "Removal" }} of "
+            + $"{HealthText.Nodes(same.Select(static node => (int)node.Id), "node")}")];
         return parts.Length > 0 ? string.Join("; ", parts) : "Rebalancing";
     }
 
@@ -68,7 +80,10 @@ internal sealed class WorkLog
     }
 }
 
-/// <summary>What <see cref="WorkLog"/> takes of <see cref="RepairFigures"/>: the repair that was asked for last, rows fetched since the start, and copies that do not count.</summary>
+/// <summary>
+/// The part of <see cref="RepairFigures"/> that <see cref="WorkLog"/> needs: the progress of the last requested repair,
+/// the rows fetched since startup, and the number of replicas that are catching up.
+/// </summary>
 internal readonly record struct RepairObservation(bool IsRequested, long Pairs, long Done, long Skipped, long Rows, int Incomplete)
 {
     internal static RepairObservation Of(RepairFigures figures) =>

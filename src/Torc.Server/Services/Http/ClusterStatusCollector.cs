@@ -8,8 +8,8 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// Fills a cluster's status with what each node says of itself: all are asked at once, and one that does not answer
-/// in time is listed as down with what the map says of it.
+/// Completes a cluster status with each node's own report. All nodes are queried in parallel. A node that does not
+/// answer in time is listed as down, with only the data from the cluster map.
 /// </summary>
 public sealed class ClusterStatusCollector : IDisposable
 {
@@ -25,11 +25,13 @@ public sealed class ClusterStatusCollector : IDisposable
 
     internal ClusterStatusCollector(HttpMessageHandler handler) => _client = new HttpClient(handler);
 
-    /// <param name="cluster">As this node sees it.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="authorization">Of the request, or null. It is passed on: users are the same on every node.</param>
-    /// <param name="cancelled">Ends the wait.</param>
-    /// <param name="seconds">Of the history of each node's load.</param>
+    /// <param name="cluster">The cluster status as this node sees it.</param>
+    /// <param name="self">This node's own status.</param>
+    /// <param name="authorization">
+    /// The request's Authorization header, or null. It is forwarded, because all nodes have the same users.
+    /// </param>
+    /// <param name="cancelled">Cancels the requests.</param>
+    /// <param name="seconds">The length of the load history to request from each node.</param>
     public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, string? authorization, CancellationToken cancelled, int seconds = 0)
     {
         NodeStatus[] nodes = await Task.WhenAll(cluster.Nodes.Select(node =>
@@ -38,8 +40,10 @@ public sealed class ClusterStatusCollector : IDisposable
         return cluster with { Verdict = Verdict.Of(cluster) };
     }
 
-    /// <summary>Another node's answer, or else why there is none.</summary>
-    internal async Task<(T? Answer, string Problem)> Post<T>(NodeStatus node, string path, HttpContent body, string? authorization, JsonTypeInfo<T> type, CancellationToken cancelled)
+    /// <summary>Posts a request to another node. Returns its response, or the reason why there is none.</summary>
+    internal async Task<(T? Answer, string Problem)> Post<T>(
+        NodeStatus node, string path, HttpContent body, string? authorization, JsonTypeInfo<T> type,
+        CancellationToken cancelled)
     {
         if (node.HttpAddress.Length == 0)
             return (default, NotHeardOf);
@@ -65,7 +69,9 @@ public sealed class ClusterStatusCollector : IDisposable
             return node with { Problem = NotHeardOf };
         try
         {
-            using HttpResponseMessage response = await Send(HttpMethod.Get, node, seconds == 0 ? "/v1/node" : $"/v1/node?seconds={seconds}", null, authorization, cancelled);
+            using HttpResponseMessage response = await Send(
+                HttpMethod.Get, node, seconds == 0 ? "/v1/node" : $"/v1/node?seconds={seconds}",
+                null, authorization, cancelled);
             NodeStatus? answer = await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(StatusJson.Default.NodeStatus, cancelled);
             return answer is not null && answer.Id == node.Id ? answer : node with { State = "down", Problem = "another node answers at its address" };
         }
@@ -75,7 +81,9 @@ public sealed class ClusterStatusCollector : IDisposable
         }
     }
 
-    private async Task<HttpResponseMessage> Send(HttpMethod method, NodeStatus node, string path, HttpContent? body, string? authorization, CancellationToken cancelled)
+    private async Task<HttpResponseMessage> Send(
+        HttpMethod method, NodeStatus node, string path, HttpContent? body, string? authorization,
+        CancellationToken cancelled)
     {
         using var request = new HttpRequestMessage(method, $"http://{node.HttpAddress}{path}") { Content = body };
         if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))

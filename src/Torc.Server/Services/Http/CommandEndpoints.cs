@@ -9,8 +9,9 @@ using Torc.Sql;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// Runs the dashboard's commands as its visitor. <see cref="HttpCommandGuard"/> says who gets so far; rights and the audit are those of every client. Each request logs in anew:
-/// there is no cookie that a browser would send for somebody else.
+/// Runs the dashboard's commands on behalf of its user. <see cref="HttpCommandGuard"/> decides which requests are
+/// admitted, and ACLs and auditing then apply as for any client. Each request carries its own credentials, so there is
+/// no session cookie that a cross-site request could exploit.
 /// </summary>
 internal sealed class CommandEndpoints(NodeHost host, INodeReport report, ClusterStatusCollector survey)
 {
@@ -48,7 +49,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
 
     private readonly SemaphoreSlim _places = new(SessionsMax);
 
-    /// <summary>Separate, so that slow commands in a console cannot keep an operator from logging in.</summary>
+    /// <summary>A separate limit, so that slow console commands cannot keep an operator from logging in.</summary>
     private readonly SemaphoreSlim _dataPlaces = new(DataSessionsMax);
 
     private AccessControl Access => host.Parts.Node.Access;
@@ -90,7 +91,9 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     }
 
     private async Task<IResult> Introduce(HttpIdentity caller, CancellationToken cancelled) =>
-        await As(caller, session => Task.FromResult(new DashboardUser(session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null, [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } visitor
+        await As(caller, session => Task.FromResult(new DashboardUser(
+            session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null,
+            [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } visitor
             ? TypedResults.Json(visitor, DashboardJson.Default.DashboardUser)
             : Unknown(caller);
 
@@ -109,7 +112,9 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
             return await RunElsewhere(cluster.Nodes.FirstOrDefault(node => node.Id == target), wish, caller, cancelled);
         if (await As(caller, session => session.Run(cluster.AnsweredBy, words), cancelled) is not { } own)
             return Unknown(caller);
-        IEnumerable<NodeStatus> others = wish.OnAllNodes && own.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true ? cluster.Nodes.Where(node => node.Id != own.Node) : [];
+        IEnumerable<NodeStatus> others =
+            wish.OnAllNodes && own.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true
+            ? cluster.Nodes.Where(node => node.Id != own.Node) : [];
         NodeReply[] answers = await Task.WhenAll(others.Select(node => PassOn(node, wish, caller, cancelled)));
         return TypedResults.Json([.. answers.Append(own).OrderBy(static answer => answer.Node)], DashboardJson.Default.NodeReplyArray);
     }
@@ -124,7 +129,10 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
             : TypedResults.Json([await PassOn(node, wish, caller, cancelled)], DashboardJson.Default.NodeReplyArray);
     }
 
-    /// <summary>The body may be large, so it is read only after the visitor has logged in.</summary>
+    /// <summary>
+    /// Serves a request of the key browser or the console. The body may be large, so it is read only after
+    /// authentication.
+    /// </summary>
     private async Task<IResult> RunOnData(HttpIdentity caller, CancellationToken cancelled)
     {
         await _dataPlaces.WaitAsync(cancelled);
@@ -149,7 +157,10 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         }
     }
 
-    /// <summary>The other node judges for itself, by the same password. A certificate cannot be shown for somebody else.</summary>
+    /// <summary>
+    /// Forwards a command to another node, which authenticates the user again with the same password. A client
+    /// certificate cannot be forwarded.
+    /// </summary>
     private async Task<NodeReply> PassOn(NodeStatus node, CommandRequest wish, HttpIdentity caller, CancellationToken cancelled)
     {
         if (caller is { Login.Password: null, Certificate.User: not null })
@@ -158,14 +169,20 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(
             new CommandRequest(wish.Command, OnAllNodes: false), DashboardJson.Default.CommandRequest));
         body.Headers.Add(HttpCommandGuard.Mark, "1");
-        // Another node on this machine is reached over loopback, and must not take a remote visitor for a local one.
+        // Another node on this machine is reached over loopback, and must not mistake a remote user for a local one.
         if (!caller.Visit.IsLocal)
             body.Headers.Add("X-Forwarded-For", $"{caller.Context.Connection.RemoteIpAddress}");
-        (NodeReply[]? answers, string problem) = await survey.Post(node, RunPath, body, caller.Context.Request.Headers.Authorization, DashboardJson.Default.NodeReplyArray, cancelled);
-        return answers is [{ } answer] && answer.Node == node.Id ? answer : new NodeReply(node.Id, null, answers is null ? problem : "another node answers at its address");
+        (NodeReply[]? answers, string problem) = await survey.Post(
+            node, RunPath, body, caller.Context.Request.Headers.Authorization,
+            DashboardJson.Default.NodeReplyArray, cancelled);
+        return answers is [{ } answer] && answer.Node == node.Id
+            ? answer
+            : new NodeReply(node.Id, null, answers is null ? problem : "another node answers at its address");
     }
 
-    /// <summary>Null: the visitor could not log in.</summary>
+    /// <summary>
+    /// Runs a function in a session that is logged in as the caller. Returns null if the login fails.
+    /// </summary>
     private async Task<T?> As<T>(HttpIdentity caller, Func<HttpSession, Task<T>> use, CancellationToken cancelled)
         where T : class
     {

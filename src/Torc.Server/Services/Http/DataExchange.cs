@@ -9,16 +9,19 @@ using Torc.Sql;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// Runs one request of the key browser or the console. Every step is an ordinary command on the visitor's session, so
-/// the visitor's ACL rules apply to all of them. The page has no connection on which it could WATCH a key while the
-/// user types. It sends what it has shown as conditions instead, which are checked here between WATCH and MULTI.
+/// Runs one request of the dashboard's key browser or console. Every step is an ordinary command on the user's session,
+/// so the user's ACL rules apply. The page has no connection on which it could WATCH a key while the user types.
+/// Instead it sends the values that it displayed as conditions, which are checked here between WATCH and MULTI.
 /// </summary>
 internal sealed class DataExchange(HttpSession session, CommandTable commands, DataRequest request)
 {
     private const int ReplyBytesMax = 4 << 20;
     private const int AnswerBytesMax = 16 << 20;
 
-    /// <summary>A write to another part of a busy key aborts the transaction although the conditions hold.</summary>
+    /// <summary>
+    /// Retries are needed because a write to another part of a busy key aborts the transaction even though the
+    /// conditions hold.
+    /// </summary>
     private const int AttemptsMax = 8;
 
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -33,7 +36,7 @@ internal sealed class DataExchange(HttpSession session, CommandTable commands, D
     private static readonly Failure Changed = new("changed",
         "Nothing was saved, because the value has changed since it was loaded. Reload it and try again.");
 
-    /// <param name="Code">The page branches on it.</param>
+    /// <param name="Code">A machine-readable code on which the page branches.</param>
     private sealed record Failure(string Code, string Message);
 
     /// <summary>Returns JSON with <c>hasSecret</c>, <c>replies</c> and possibly <c>failure</c>.</summary>
@@ -131,7 +134,10 @@ internal sealed class DataExchange(HttpSession session, CommandTable commands, D
         return null;
     }
 
-    /// <summary>Stops at the first error: after a refused MULTI, the commands would run unconditionally.</summary>
+    /// <summary>
+    /// Sends MULTI and the commands. It stops at the first error, because after a refused MULTI the commands would run
+    /// unconditionally.
+    /// </summary>
     private async Task<Failure?> Queue()
     {
         foreach (byte[][] command in request.Commands.Prepend(["MULTI"u8.ToArray()]))

@@ -9,15 +9,24 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Services.Http;
 
-/// <summary>Marks a route that tells what a command tells, such as <c>info</c>: it takes the right to that.</summary>
+/// <summary>
+/// Marks a route that exposes the same data as a command such as <c>info</c>, and therefore requires permission to run
+/// that command.
+/// </summary>
 public sealed record RequiresCommand(string Command);
 
-/// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients, else the user whom a certificate names.</summary>
+/// <summary>
+/// Authenticates and authorizes HTTP requests. It uses Basic authentication (RFC 7617) with the same users and
+/// passwords as Redis clients, or else the user named by the client certificate.
+/// </summary>
 internal sealed class HttpAuthorization(AccessControl access, LiveSettings live, PauseBarrier barrier)
 {
     internal const string Challenge = "Basic realm=\"torc\", charset=\"UTF-8\"";
 
-    /// <summary>Applies <see cref="PauseCheck"/> to every route that depends on users. Probes never wait.</summary>
+    /// <summary>
+    /// Middleware that applies <see cref="PauseCheck"/> to every route that depends on ACL users, which may be stale
+    /// after the process was paused. Health probes never wait.
+    /// </summary>
     internal async Task WaitAfterPause(HttpContext context, RequestDelegate next)
     {
         bool dependsOnUsers = context.GetEndpoint() is RouteEndpoint route
@@ -31,13 +40,15 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
             await next(context);
     }
 
-    /// <summary>To be used between routing and the routes.</summary>
+    /// <summary>
+    /// Middleware that enforces <see cref="RequiresCommand"/>. It must run between routing and the endpoints.
+    /// </summary>
     internal Task Guard(HttpContext context, RequestDelegate next)
     {
         HttpAuthChoice choice = live.Now.Get(UserSettings.HttpAuth);
         if (choice == HttpAuthChoice.No || context.GetEndpoint()?.Metadata.GetMetadata<RequiresCommand>() is not { } route)
             return next(context);
-        // A node that asks for a visitor with a certificate has no password of that one to pass on.
+        // A node that collects status for a certificate-authenticated user has no password to forward.
         if (context.Request.Path == "/v1/node" && context.Features.Get<CertificateIdentity>() is { IsNode: true })
             return next(context);
         switch (access.Authorize(CallerOf(context), route.Command, heedsPassword: choice == HttpAuthChoice.Yes, HostClock.Now))
@@ -48,7 +59,7 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
                 return HttpEndpoints.Refuse(context, StatusCodes.Status403Forbidden,
                     $"this path requires permission to run '{route.Command}', which this user does not have\n");
             default:
-                // The dashboard has a form of its own, and the browser is not to ask.
+                // The dashboard has its own login form, so do not trigger the browser's password dialog.
                 if (!context.Request.Headers.ContainsKey(HttpCommandGuard.Mark))
                     context.Response.Headers.WWWAuthenticate = Challenge;
                 return HttpEndpoints.Refuse(context, StatusCodes.Status401Unauthorized,
@@ -64,6 +75,9 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
             return new HttpCaller(address, context.Features.Get<CertificateIdentity>()?.User, null);
         byte[] login = new byte[encoded.Length];
         int colon = Convert.TryFromBase64String(encoded, login, out int length) ? Array.IndexOf(login, (byte)':', 0, length) : -1;
-        return colon < 0 ? new HttpCaller(address, null, null) : new HttpCaller(address, colon == 0 ? "default" : Encoding.UTF8.GetString(login, 0, colon), login[(colon + 1)..length]);
+        return colon < 0
+            ? new HttpCaller(address, null, null)
+            : new HttpCaller(address, colon == 0 ? "default" : Encoding.UTF8.GetString(login, 0, colon),
+            login[(colon + 1)..length]);
     }
 }

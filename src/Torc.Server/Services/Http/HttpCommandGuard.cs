@@ -5,12 +5,16 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// What is known of a request that wants commands run, before anybody is logged in. Nobody gets in here whom the port for clients would keep out. Besides, a
-/// browser sends requests for whatever page it shows, and the HTTP port is often open to more than that for clients.
+/// Decides, before login, whether an HTTP request may run commands. It rejects anyone whom the client port would
+/// reject. It also has stricter rules, because a browser sends requests on behalf of any page, and the HTTP port is
+/// often more widely reachable than the client port.
 /// </summary>
 internal sealed record HttpCommandGuard
 {
-    /// <summary>A form cannot send a header, and a script of another site only after a preflight request that is refused.</summary>
+    /// <summary>
+    /// The custom header that prevents cross-site request forgery. A form cannot set it, and a cross-origin script
+    /// needs a preflight request, which is refused.
+    /// </summary>
     internal const string Mark = "Torc-Dashboard";
 
     internal required bool HasMark { get; init; }
@@ -22,33 +26,38 @@ internal sealed record HttpCommandGuard
 
     internal required HostString Host { get; init; }
 
-    /// <summary>It comes over loopback, and no proxy says that it passes it on.</summary>
+    /// <summary>Whether the request arrived over loopback, with no proxy forwarding header.</summary>
     internal required bool IsLocal { get; init; }
 
     internal bool HasCertificate { get; init; }
 
     /// <summary>
-    /// The certificate belongs to a node. A node presents it when it forwards a visitor's request, so it satisfies the
-    /// port's demand for a certificate but proves nothing about the visitor.
+    /// Whether the certificate belongs to a node. A node presents it when it forwards a user's request, so it satisfies
+    /// the port's certificate requirement but proves nothing about the user.
     /// </summary>
     internal bool IsFromNode { get; init; }
 
-    /// <summary>It would be let in without a password, or with any.</summary>
+    /// <summary>Whether the user can log in without a password, or with any password.</summary>
     internal required bool IsGuest { get; init; }
 
     private bool IsFromOtherSite => !HasMark || (FetchSite.Length > 0
         ? FetchSite != "same-origin"
-        : Origin.Length > 0 && !(Uri.TryCreate(Origin, UriKind.Absolute, out Uri? origin) && origin.Authority.Equals(Host.Value, StringComparison.OrdinalIgnoreCase)));
+        : Origin.Length > 0 && !(Uri.TryCreate(Origin, UriKind.Absolute, out Uri? origin)
+            && origin.Authority.Equals(Host.Value, StringComparison.OrdinalIgnoreCase)));
 
-    /// <summary>Why no command is run, as a sentence; null when it is up to the user's rights.</summary>
-    /// <param name="isOpen">The node asks for no password.</param>
+    /// <summary>Returns the reason for rejecting the request, or null if the user's ACL rules decide.</summary>
+    /// <param name="isOpen">Whether the node requires no password.</param>
     internal string? Refusal(SettingValues settings, bool isOpen) => IsFromOtherSite
         ? "Commands are accepted only from the dashboard's own page."
         : settings.Get(DashboardSettings.Commands) == GuestChoice.Off
             ? "Dashboard commands are disabled on this node: dashboard-commands is off."
         : GuestRefusal(settings, isOpen, DashboardSettings.Commands);
 
-    /// <summary>The same for a watcher. It needs no mark, which a browser's EventSource cannot send: it changes nothing, and another site cannot read the answer.</summary>
+    /// <summary>
+    /// Like <see cref="Refusal"/>, for a watch stream. It does not require the CSRF header, which a browser's
+    /// EventSource cannot send. That is safe because a watch changes nothing, and another site cannot read the
+    /// response.
+    /// </summary>
     internal string? WatchRefusal(SettingValues settings, bool isOpen) =>
         settings.Get(DashboardSettings.Watch) == GuestChoice.Off
         ? "Watching keys over HTTP is disabled on this node: http-watch is off."
@@ -96,7 +105,11 @@ internal sealed record HttpCommandGuard
                 + "its own. Use the node's address, or set a password for the cluster.";
     }
 
-    /// <summary>Whoever owns any other name can point it at this node, and his page is then of the same site (DNS rebinding).</summary>
+    /// <summary>
+    /// Whether the Host header is an IP address or one of the node's own names. The owner of any other name could point
+    /// it at this node to make a malicious page same-origin (DNS rebinding).
+    /// </summary>
     private bool IsOwnName(SettingValues settings) =>
-        IPAddress.TryParse(Host.Host, out _) || Host.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || Host.Host.Equals(settings.AdvertisedHost, StringComparison.OrdinalIgnoreCase);
+        IPAddress.TryParse(Host.Host, out _) || Host.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+            || Host.Host.Equals(settings.AdvertisedHost, StringComparison.OrdinalIgnoreCase);
 }

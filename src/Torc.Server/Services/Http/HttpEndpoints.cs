@@ -6,14 +6,15 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// The HTTP door: health for an orchestrator, metrics for Prometheus, status for people and for <c>torc status</c>.
-/// Only <see cref="CommandEndpoints"/> changes anything. <see cref="HttpAuthorization"/> guards all but the probes and the dashboard's files. HEAD is answered as GET is, without the text.
+/// The HTTP routes: health probes for an orchestrator, metrics for Prometheus, and status for the dashboard and <c>torc
+/// status</c>. Only <see cref="CommandEndpoints"/> changes any state. <see cref="HttpAuthorization"/> guards everything
+/// except the probes and the dashboard's files. HEAD is handled like GET, without the body.
 /// </summary>
 public static class HttpEndpoints
 {
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
 
-    /// <summary>What a person is told of each route.</summary>
+    /// <summary>The description of each route in the help text.</summary>
     private static readonly (string Path, string Meaning)[] Routes =
     [
         ("/", "the dashboard, in a browser"),
@@ -33,12 +34,14 @@ public static class HttpEndpoints
         IEndpointRouteBuilder routes, INodeReport node, ClusterStatusCollector survey,
         Func<HttpContext, IReadOnlyList<UntaggedKeysStatus>> untaggedKeysFor)
     {
-        // Alive means that the process answers: a node that waits for its peers must not be restarted for it.
+        // Liveness only means that the process responds, so that a node is not restarted while it waits for peers.
         Answer("/healthz", static () => TypedResults.Text("ok\n"));
         Answer("/readyz", () => Verdict(node.NotReadyBecause, node.Limitation is { } limitation ? $"ready, but {limitation}\n" : "ready\n"));
         Answer("/startz", () => Verdict(node.NotStartedBecause, "started\n"));
         Answer("/metrics", () => Metrics(node)).WithMetadata(new RequiresCommand("info"));
-        Answer("/v1/node", (HttpRequest request) => TypedResults.Json(node.Self(Seconds(request)), StatusJson.Default.NodeStatus)).WithMetadata(new RequiresCommand("info"));
+        Answer("/v1/node", (HttpRequest request) =>
+            TypedResults.Json(node.Self(Seconds(request)), StatusJson.Default.NodeStatus))
+            .WithMetadata(new RequiresCommand("info"));
         Answer("/v1/status", async (HttpRequest request, CancellationToken cancelled) =>
         {
             int seconds = Seconds(request);
@@ -56,7 +59,10 @@ public static class HttpEndpoints
         RouteHandlerBuilder Answer(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
     }
 
-    /// <summary>Says what to ask instead of a path that there is not, and of a method that no route takes. To be used between routing and the routes.</summary>
+    /// <summary>
+    /// Middleware that returns a helpful error for an unknown path or an unsupported method. It must run between
+    /// routing and the endpoints.
+    /// </summary>
     public static async Task Guide(HttpContext context, RequestDelegate next)
     {
         if (context.GetEndpoint() is null)
@@ -93,10 +99,12 @@ public static class HttpEndpoints
     private static IResult Front(HttpContext context)
     {
         context.Response.Headers.Vary = "Accept";
-        return DashboardPage.IsWantedBy(context.Request) ? DashboardPage.Serve(DashboardPage.Index, context.Response) : TypedResults.Text("Torc answers GET and HEAD at\n" + Listing);
+        return DashboardPage.IsWantedBy(context.Request)
+            ? DashboardPage.Serve(DashboardPage.Index, context.Response)
+            : TypedResults.Text("Torc answers GET and HEAD at\n" + Listing);
     }
 
-    /// <summary>Of history: as much as was asked for and is kept.</summary>
+    /// <summary>Returns the requested length of the load history, or 0.</summary>
     private static int Seconds(HttpRequest request) => int.TryParse(request.Query["seconds"], out int seconds) ? Math.Max(seconds, 0) : 0;
 
     private static ContentHttpResult Verdict(string? problem, string good) => problem is null ? TypedResults.Text(good) : Unavailable(problem);

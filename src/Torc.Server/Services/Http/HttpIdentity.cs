@@ -7,8 +7,8 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Services.Http;
 
-/// <summary>Who wants commands run over HTTP.</summary>
-/// <param name="IsGuest">See <see cref="HttpCommandGuard.IsGuest"/>.</param>
+/// <summary>The identity of a caller that runs commands over HTTP.</summary>
+/// <param name="IsGuest">Whether the user can log in without a password.</param>
 internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, CertificateIdentity? Certificate, bool IsGuest)
 {
     internal HttpCommandGuard Visit
@@ -36,13 +36,16 @@ internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, Certi
         HttpCaller login = HttpAuthorization.CallerOf(context);
         CertificateIdentity? certificate = context.Features.Get<CertificateIdentity>();
 
-        // A node shows its certificate when it passes on a visitor's command, who is not to become the user that it names.
-        return new HttpIdentity(context, login, certificate is { IsNode: true } ? certificate with { User = null } : certificate, host.Parts.Node.Access.NeedsNoPassword(login.Password is null ? "default" : login.User!));
+        // A node presents its own certificate when it forwards a command, so the original caller must not be logged in
+        // as the user that this certificate names.
+        return new HttpIdentity(
+            context, login, certificate is { IsNode: true } ? certificate with { User = null } : certificate,
+            host.Parts.Node.Access.NeedsNoPassword(login.Password is null ? "default" : login.User!));
     }
 
-    /// <param name="host">Whose client it becomes.</param>
-    /// <param name="door">As CLIENT LIST shows it.</param>
-    /// <param name="ended">Ends a call that waits.</param>
+    /// <param name="host">The node on which to open the session.</param>
+    /// <param name="door">The library name that CLIENT LIST shows for the session.</param>
+    /// <param name="ended">Closes the session, which aborts any pending call.</param>
     /// <param name="limits">The limits of each reply; null for the largest that a command can have.</param>
     internal HttpSession Open(NodeHost host, string door, CancellationToken ended, RespReplyLimits? limits = null)
     {

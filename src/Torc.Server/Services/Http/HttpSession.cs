@@ -8,13 +8,18 @@ using Torc.Server.Services.Dashboard;
 
 namespace Torc.Server.Services.Http;
 
-/// <summary>A visitor as a client of the node, for one request: it logs in, is judged and is audited as any other.</summary>
+/// <summary>
+/// An internal client connection that lasts for one HTTP request. It is authenticated, authorized and audited like any
+/// other client.
+/// </summary>
 internal sealed class HttpSession : IDisposable
 {
     private readonly InnerConnection _connection;
     private readonly CancellationTokenRegistration _ending;
 
-    /// <param name="ended">Ends a call that waits, with the exception of <see cref="InnerConnection.CallAsync"/>.</param>
+    /// <param name="ended">
+    /// Closes the connection, so that a pending <see cref="InnerConnection.CallAsync"/> throws.
+    /// </param>
     internal HttpSession(InnerConnection connection, string door, CancellationToken ended)
     {
         _connection = connection;
@@ -26,7 +31,7 @@ internal sealed class HttpSession : IDisposable
 
     internal bool HasRefusedReply => _connection.HasRefusedReply;
 
-    /// <summary>False: a password is missing or wrong.</summary>
+    /// <summary>Logs in and selects RESP3. Returns false if the password is missing or wrong.</summary>
     internal async Task<bool> TryLogIn(HttpCaller caller)
     {
         if (caller.Password is null && !Login.IsAuthenticated)

@@ -3,25 +3,32 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Services.Http;
 
-/// <summary>What the HTTP door needs of the node behind it. Calls come from any thread at any time.</summary>
+/// <summary>The node state that the HTTP endpoints report. Any thread may call it at any time.</summary>
 public interface INodeReport
 {
-    /// <summary>Null when the node takes commands; otherwise why it does not, in one line.</summary>
+    /// <summary>A one-line reason why the node does not accept commands, or null if it is ready.</summary>
     string? NotReadyBecause { get; }
 
-    /// <summary>The same, but null also when the node has done its part and all that it lacks is other nodes.</summary>
+    /// <summary>
+    /// Like <see cref="NotReadyBecause"/>, but also null if the node is only waiting for other nodes.
+    /// </summary>
     string? NotStartedBecause { get; }
 
-    /// <summary>What a node that takes commands refuses or leaves to others all the same, and why; null: nothing.</summary>
+    /// <summary>
+    /// Describes the requests that a ready node nevertheless refuses or forwards, for example because its disk is full.
+    /// Null if there are none.
+    /// </summary>
     string? Limitation { get; }
 
-    /// <param name="seconds">Of the history of its load.</param>
+    /// <param name="seconds">The length of the load history to include.</param>
     NodeStatus Self(int seconds);
 
-    /// <summary>The cluster as this node sees it; other nodes' figures are filled in by asking them.</summary>
+    /// <summary>
+    /// Returns the cluster as this node sees it. The caller queries the other nodes for their statistics.
+    /// </summary>
     ClusterStatus Cluster();
 
-    /// <summary>Null until the cluster is formed.</summary>
+    /// <summary>Returns the assignment of partitions to nodes, or null until the cluster has formed.</summary>
     RingStatus? Ring();
 
     void WriteMetrics(PrometheusWriter to);

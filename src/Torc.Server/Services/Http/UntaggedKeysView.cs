@@ -10,8 +10,8 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// The cluster's <see cref="UntaggedKeys"/> as a visitor may see them. The status is often open to everybody, so it
-/// names a key only under the conditions of the dashboard's list of hot keys.
+/// Filters the cluster's <see cref="UntaggedKeys"/> (busy keys that lack a hash tag) for an HTTP caller. The status is
+/// often public, so it reveals a key's name only under the same conditions as the dashboard's list of hot keys.
 /// </summary>
 internal static class UntaggedKeysView
 {
@@ -28,7 +28,10 @@ internal static class UntaggedKeysView
         return [.. found.Select(keys => Describe(keys, reader))];
     }
 
-    /// <summary>The prefix is a part of each example, so one readable example is enough to show it.</summary>
+    /// <summary>
+    /// Omits the examples that the user may not read. The prefix is part of every example, so it is shown if any
+    /// example is readable.
+    /// </summary>
     internal static UntaggedKeysStatus Describe(UntaggedKeys keys, KeyReader reader)
     {
         string[] examples =

@@ -7,16 +7,22 @@ using Torc.Sql;
 namespace Torc.Server.Services.Http;
 
 /// <summary>
-/// TORC.WATCH as server-sent events: each answer is one event, with its revision as the id. The visitor is a client of the node for as long as it listens, with the rights of its user.
-/// No answer allows another site to read it.
+/// Serves TORC.WATCH as server-sent events. Each reply becomes one event, whose ID is its revision. The listener holds
+/// a client session with its user's permissions for as long as it is connected. Responses have no CORS headers, so
+/// other sites cannot read them.
 /// </summary>
-/// <param name="host">Of the node.</param>
-/// <param name="listenersMax">Less than the HTTP port has connections, which probes need too.</param>
+/// <param name="host">The node that runs the commands.</param>
+/// <param name="listenersMax">
+/// The maximum number of listeners. It is below the HTTP connection limit, to leave room for health probes.
+/// </param>
 internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
 {
     internal const string Path = "/v1/watch";
 
-    /// <summary>After so long without a change a comment is sent, so that proxies keep the connection, and a dead one shows.</summary>
+    /// <summary>
+    /// After this long without a change, a comment is sent to keep proxies from closing the connection and to detect
+    /// dead clients.
+    /// </summary>
     private const string QuietMs = "15000";
 
     private int _listeners;
@@ -48,7 +54,9 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
                     ? (StatusCodes.Status503ServiceUnavailable, "The node is starting or shutting down.")
                 : await Listen(caller);
             if (refusal is var (code, text))
-                await (context.Response.HasStarted ? context.Response.WriteAsync($"event: refused\ndata: {text}\n\n") : HttpEndpoints.Refuse(context, code, text + "\n"));
+                await (context.Response.HasStarted
+                    ? context.Response.WriteAsync($"event: refused\ndata: {text}\n\n")
+                    : HttpEndpoints.Refuse(context, code, text + "\n"));
         }
         catch (Exception error) when (error is OperationCanceledException or SqlException)
         {
@@ -61,7 +69,9 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
         }
     }
 
-    /// <summary>Ends when the visitor leaves, or with why it is refused.</summary>
+    /// <summary>
+    /// Streams events until the client disconnects. If the watch is refused, it returns the status code and message.
+    /// </summary>
     private async Task<(int, string)?> Listen(HttpIdentity caller)
     {
         (HttpRequest request, HttpResponse response, CancellationToken left) = (caller.Context.Request, caller.Context.Response, caller.Context.RequestAborted);

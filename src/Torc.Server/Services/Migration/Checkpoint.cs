@@ -13,14 +13,16 @@ namespace Torc.Server.Services.Migration;
 /// <param name="Database">The database that the stream has selected at that offset.</param>
 internal sealed record Checkpoint(string Source, string ReplicationId = "?", long Offset = 0, int Database = 0)
 {
-    /// <summary>The first hash slot of the primary follows, which is 0 for a source that is no cluster.</summary>
+    /// <summary>
+    /// The key name ends with the primary's first hash slot, or with 0 if the source is not a cluster.
+    /// </summary>
     private const string KeyPrefix = "torc:import:checkpoint:";
 
     private static readonly byte[] KeyPrefixBytes = Encoding.ASCII.GetBytes(KeyPrefix);
 
     internal bool CanResume => ReplicationId != "?";
 
-    /// <summary>What a transaction leaves in place of this checkpoint if one of its commands fails.</summary>
+    /// <summary>The value that replaces this checkpoint if a command in its transaction fails.</summary>
     internal Checkpoint Failed => new(Source, Offset: -1);
 
     internal static string KeyOf(int firstSlot) => $"{KeyPrefix}{firstSlot}";

@@ -8,7 +8,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Services.Migration;
 
-/// <summary>Reads a cluster's keys in their stored form. Each value is read as of one moment.</summary>
+/// <summary>Reads a cluster's keys in their stored form. Each value is a consistent snapshot of its key.</summary>
 /// <param name="cluster">The connection that reads the keys.</param>
 /// <param name="limits">The default is <see cref="ReadLimits.OfCommandLine"/>.</param>
 internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits = null)
@@ -106,7 +106,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
                 + "once, and changed while it was being read. Stop writing to it, and try again"));
     }
 
-    /// <summary>Returns null if the key changes during the read.</summary>
+    /// <summary>Assembles a value from its pieces. Returns null if the key changes during the read.</summary>
     private SavedValue? Join(int database, SavedValue start, Piece first)
     {
         if (first.Total == start.Bytes.Length)

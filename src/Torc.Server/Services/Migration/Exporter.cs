@@ -14,7 +14,7 @@ internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys, Read
 
     internal long Keys { get; private set; }
 
-    /// <summary>What the export could not hold.</summary>
+    /// <summary>Warnings about data that the export format cannot represent.</summary>
     internal SortedSet<string> Warnings { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Throws unless Redis has a way to store this value.</summary>

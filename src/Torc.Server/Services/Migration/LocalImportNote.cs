@@ -9,8 +9,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Server.Services.Migration;
 
 /// <summary>
-/// Reads this node's replica of the note about an <see cref="OpenImport"/>. The status uses no command for that,
-/// because it has to work without a quorum or a login, and must not count as client traffic.
+/// Reads this node's replica of the import note, the system record of an <see cref="OpenImport"/>. The status report
+/// reads the store directly instead of running a command, because it has to work without a quorum or a login, and must
+/// not count as client traffic.
 /// </summary>
 internal static class LocalImportNote
 {

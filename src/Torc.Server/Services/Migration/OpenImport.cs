@@ -3,7 +3,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Server.Services.Migration;
 
-/// <summary>The cluster stores these names, so they must not change.</summary>
+/// <summary>The phase of an import. The cluster stores these names, so they must not change.</summary>
 internal enum ImportPhase
 {
     /// <summary>The import is flushing or swapping databases. If it is killed now, it has to start over.</summary>
@@ -17,12 +17,15 @@ internal enum ImportPhase
 }
 
 /// <summary>
-/// An import whose expiry times may still be held. It is recorded in the system database, because a flush, SWAPDB or
-/// eviction can remove the <see cref="Checkpoint"/> keys.
+/// An unfinished import, during which the expiry of the imported keys may still be suspended. It is recorded in the
+/// system database, because a flush, SWAPDB or eviction can remove the <see cref="Checkpoint"/> keys.
 /// </summary>
 internal sealed record OpenImport(ImportPhase Phase, string Source)
 {
-    /// <summary>A path can be longer than a note. The address of a server, which must match, never is.</summary>
+    /// <summary>
+    /// Long file paths are truncated to fit in the record. A server address, which must match when an import resumes,
+    /// always fits.
+    /// </summary>
     private const int SourceLengthMax = 300;
 
     internal static OpenImport? Read(ICommandChannel cluster)
@@ -50,7 +53,10 @@ internal sealed record OpenImport(ImportPhase Phase, string Source)
 
     internal static void Clear(ICommandChannel cluster) => cluster.Require(0, "TORC.IMPORT", "SET", "");
 
-    /// <summary>Missing permissions, a key that is no checkpoint, or a cluster too old to record imports.</summary>
+    /// <summary>
+    /// Whether an error can be ignored: a missing permission, a key that is not a checkpoint, or a cluster that is too
+    /// old to record imports.
+    /// </summary>
     private static bool IsHarmless(string error) => error.Split(' ')
         is ["NOPERM" or "NOAUTH" or "WRONGTYPE", ..]
         or ["ERR", "unknown", "command", ..]
@@ -64,7 +70,7 @@ internal sealed record OpenImport(ImportPhase Phase, string Source)
         if (!replies[1].IsError && replies[1].Text.Split(' ', 2) is [var name, var source]
             && Enum.TryParse(name, out ImportPhase phase))
             return new(phase == ImportPhase.Replaying && checkpoint is null ? ImportPhase.Ended : phase, source);
-        // A restored backup has the checkpoint and the held expiry times, but not the note.
+        // A restored backup has the checkpoint and the suspended expiry times, but not the system record.
         return checkpoint is null ? null : new(ImportPhase.Ended, checkpoint.Source);
     }
 }

@@ -13,7 +13,7 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Services.Migration;
 
 /// <summary>Runs each MIGRATE and SYNC on a thread of its own, with an internal connection as the same user.</summary>
-/// <param name="clients">Lists the internal connections.</param>
+/// <param name="clients">The registry in which the internal connections are listed.</param>
 /// <param name="open">Opens an internal connection.</param>
 /// <param name="connect">Connects to another server, with a timeout in milliseconds.</param>
 /// <param name="log">Receives the reason why a snapshot failed, which the protocol cannot carry.</param>
@@ -76,7 +76,10 @@ internal sealed partial class TransferRunner(
         return migration.Run();
     }
 
-    /// <summary>The length is unknown in advance, so a random mark ends the file, as in diskless replication.</summary>
+    /// <summary>
+    /// Streams an RDB file. Its length is unknown in advance, so a random marker ends it, as in Redis's diskless
+    /// replication.
+    /// </summary>
     private void SendSnapshot(ICommandChannel cluster, ClientConnection client, ByteWriter reply)
     {
         byte[] mark = Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(EndMarkLength));

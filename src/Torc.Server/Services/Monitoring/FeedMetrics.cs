@@ -6,7 +6,10 @@ namespace Torc.Server.Services.Monitoring;
 /// <summary>The size of change feeds, and the lag of their consumer groups.</summary>
 internal static class FeedMetrics
 {
-    /// <summary>Clients choose the groups, so only those of a feed that are furthest behind get a series.</summary>
+    /// <summary>
+    /// Clients can create any number of consumer groups, so only the groups of each feed that lag the most get a time
+    /// series.
+    /// </summary>
     private const int GroupsMax = 100;
 
     internal static void Write(PrometheusWriter to, FeedReport[] feeds)

@@ -4,7 +4,10 @@ using Torc.Server.Platform.Metrics;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>Hot keys on the metrics page, by rank. A name would be a label without bound, and for eyes that may not see it.</summary>
+/// <summary>
+/// The metrics of hot keys, labeled by rank. Key names would give the label unbounded cardinality, and would be exposed
+/// to users who may not read those keys.
+/// </summary>
 internal static class HotKeyMetrics
 {
     private const int Ranks = 3;

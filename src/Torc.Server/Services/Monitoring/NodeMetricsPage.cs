@@ -17,7 +17,7 @@ using Torc.Storage;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>The families of the metrics page of a node at work.</summary>
+/// <summary>Writes the Prometheus metrics of a running node.</summary>
 internal static class NodeMetricsPage
 {
     internal static void Write(PrometheusWriter to, NodeHost host, NodeMonitor watch, BackupState? backups)
@@ -217,7 +217,7 @@ internal static class NodeMetricsPage
         to.Single("torc_repair_requested_pairs", MetricType.Gauge,
             "Replica pairs to compare in the current or last manually requested repair.", repair.RequestedPairs);
         to.Single("torc_repair_requested_pairs_done", MetricType.Gauge,
-            "Replica pairs compared or skipped in the current or last background repair round.",
+            "Replica pairs compared or skipped in the current or last manually requested repair.",
             repair.RequestedPairsDone);
         to.Single("torc_repair_pairs", MetricType.Gauge,
             "Replica pairs to compare in the current or last background repair round.", repair.Pairs);
@@ -266,7 +266,8 @@ internal static class NodeMetricsPage
         return incomplete;
     }
 
-    /// <summary>ReadRepaired to read_repaired.</summary>
+    /// <summary>Converts a name to snake case, for example ReadRepaired to read_repaired.</summary>
     private static string Snake(string words) =>
-        string.Concat(words.Select(static (letter, place) => char.IsUpper(letter) ? (place == 0 ? "" : "_") + char.ToLowerInvariant(letter) : letter.ToString()));
+        string.Concat(words.Select(static (letter, place) =>
+            char.IsUpper(letter) ? (place == 0 ? "" : "_") + char.ToLowerInvariant(letter) : letter.ToString()));
 }

@@ -16,11 +16,14 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>Tells the HTTP door of a node, from its first moment on: <see cref="Host"/> is absent until the node was made.</summary>
+/// <summary>
+/// Reports a node's state to the HTTP endpoints, even during startup. <see cref="Host"/> is null until the node has
+/// been created.
+/// </summary>
 internal sealed class NodeReport(SettingValues settings, RespListener listener, NodeTls tls, Exposure exposure) : INodeReport
 {
     private volatile NodeHost? _host;
-    private volatile bool _wasWhole; // since the start
+    private volatile bool _wasWhole; // all replicas have been in sync at some point since startup
     private NodeMonitor? _watch;
     private BackupHost? _backups;
 
@@ -33,8 +36,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         : null);
 
     /// <summary>
-    /// All conditions of readiness but the replicas of each partition. <c>/startz</c> must not wait for those, because
-    /// the missing replicas may be on nodes that are started only after this one.
+    /// The first unmet readiness condition, ignoring the availability of individual partitions. <c>/startz</c> must not
+    /// wait for that, because the missing replicas may be on nodes that are started only after this one.
     /// </summary>
     private string? StartProblem
     {
@@ -65,8 +68,9 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     }
 
     /// <summary>
-    /// Some start each node only when the one before is ready. They would wait for ever for the first node, which is ready when there are others. So a node that lacks
-    /// only others counts as started, after a while. In a living cluster the others are found sooner, and a restarted node still has to be whole.
+    /// Some orchestrators start each node only after the previous one is ready. They would wait forever for the first
+    /// node, which needs its peers. A node that only lacks peers therefore counts as started after a grace period. In a
+    /// running cluster the peers are found sooner, so a restarted node still has to catch up.
     /// </summary>
     public string? NotStartedBecause
     {
@@ -117,8 +121,9 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     }
 
     /// <summary>
-    /// Copies that do not count yet, and will once they have caught up: who stops the next node now may stop the last whole copy. Those that may have to wait for a node that is down
-    /// are not waited for here. A node that has been whole stays ready when a record turns out to be damaged.
+    /// Reports replicas that are still catching up, because stopping the next node in a rolling restart could then stop
+    /// the last in-sync replica. It ignores replicas that may have to wait for a node that is down. Once a node has
+    /// been fully in sync, it stays ready even if a record is later found damaged.
     /// </summary>
     private string? CatchingUp(NodeHost host)
     {
@@ -128,7 +133,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         (int held, int incomplete) = CopiesOf(host, map);
         _wasWhole = incomplete == 0;
         bool goesOn = Enumerable.Range(0, map.PartitionCount).Any(partition => map.IsReplica(partition, host.View.Self)
-            && !host.Parts.Node.IsCompleteHere(partition) && Array.TrueForAll(map.ReplicasOf(partition).ToArray(), node => host.View.IsUp(node) || map.NodeOf(node)!.State == NodeState.Gone));
+            && !host.Parts.Node.IsCompleteHere(partition) && Array.TrueForAll(map.ReplicasOf(partition).ToArray(),
+                node => host.View.IsUp(node) || map.NodeOf(node)!.State == NodeState.Gone));
         return goesOn
             ? $"{incomplete} of this node's {held} partitions are still catching up with the other replicas"
             : null;
@@ -187,7 +193,9 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     {
         ClusterView? view = Host?.View;
         ClusterMap? map = view?.Map ?? Host?.Parts.Node.Control.SeenMap;
-        IEnumerable<NodeInfo> nodes = map is null ? FirstNodes() : view!.Membership == MembershipState.Joining ? map.Nodes.Append(Host!.Parts.Node.Control.Self) : Newest(view);
+        IEnumerable<NodeInfo> nodes = map is null ? FirstNodes()
+            : view!.Membership == MembershipState.Joining ? map.Nodes.Append(Host!.Parts.Node.Control.Self)
+            : Newest(view);
         return new ClusterStatus
         {
             ClusterId = map is null ? "" : ClusterId(map),
@@ -212,7 +220,10 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         {
             (int first, int last) = map.SlotsOf(partition);
             int[] holders = [.. map.ReplicasOf(partition).ToArray().Select(static node => (int)node)];
-            partitions.Add(new PartitionStatus(partition, first, last, holders) { Next = map.MoveOf(partition)?.Replicas.ToArray().Select(static node => (int)node).ToArray() });
+            partitions.Add(new PartitionStatus(partition, first, last, holders)
+            {
+                Next = map.MoveOf(partition)?.Replicas.ToArray().Select(static node => (int)node).ToArray()
+            });
             foreach (int holder in holders)
                 replicas[holder] = replicas.GetValueOrDefault(holder) + 1;
             firsts[holders[0]] = firsts.GetValueOrDefault(holders[0]) + 1;
@@ -254,12 +265,16 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     private static IEnumerable<NodeInfo> Newest(ClusterView view) =>
         view.Peers.Select(peer => AsMapped(peer.Node, view.Map));
 
-    /// <summary>Where a member is and what it takes is the map's to say, whatever its settings say since.</summary>
+    /// <summary>
+    /// Takes a member's data center, rack and weight from the cluster map, which overrides the node's current settings.
+    /// </summary>
     private static NodeInfo AsMapped(NodeInfo node, ClusterMap? map) => map?.NodeOf(node.Id) is { } mapped
         ? node with { DataCentre = mapped.DataCentre, Rack = mapped.Rack, Weight = mapped.Weight }
         : node;
 
-    /// <summary>Before the cluster is formed only the addresses of the other nodes are known.</summary>
+    /// <summary>
+    /// Lists the nodes of a cluster that has not formed yet, when only the peers' addresses are known.
+    /// </summary>
     private IEnumerable<NodeInfo> FirstNodes() => settings.FirstNodes.Addresses.Select((address, id) => id == OwnId
         ? NodeConfiguration.Self(settings, OwnId, 0)
         : new NodeInfo((ushort)id, address.ToString(), address.Host, 0, 0, "", "", 0, 0));

@@ -3,7 +3,7 @@ using Torc.Server.Platform.Metrics;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>The metrics of paged values.</summary>
+/// <summary>The metrics of paged values: large collections whose pages are loaded from disk on demand.</summary>
 internal static class PagingMetrics
 {
     internal static void Write(PrometheusWriter to, PagingFigures paging)

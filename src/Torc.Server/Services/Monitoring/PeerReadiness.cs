@@ -5,19 +5,24 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>What a member lacks of the others before it is ready, in words; null when it lacks nothing.</summary>
+/// <summary>
+/// The readiness checks that depend on a member's peers. Each returns the reason why the node is not ready, or null.
+/// </summary>
 internal static class PeerReadiness
 {
     /// <summary>
-    /// For so long after a start the node is not ready before it is linked with every member that may live. An operator who restarts one node after the other goes on
-    /// when it is ready.
+    /// For this long after startup, the node is not ready until it is connected to every member that may be alive,
+    /// because a rolling restart proceeds as soon as the node is ready.
     /// </summary>
     public static readonly TimeSpan LinkingMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>After so long who lives was heard of, by way of others at least.</summary>
+    /// <summary>Within this time, a node hears of every live member, at least through gossip.</summary>
     public static readonly TimeSpan HearingMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>Too few nodes are up for a quorum of any key: of the own data centre alone when that is all that the default levels ask for.</summary>
+    /// <summary>
+    /// Checks whether too few nodes are up for any quorum. If the default consistency levels are local, only this
+    /// node's data center counts.
+    /// </summary>
     public static string? ShortageOf(ClusterView view)
     {
         ClusterMap map = view.Map!;
@@ -36,9 +41,10 @@ internal static class PeerReadiness
     }
 
     /// <summary>
-    /// The default consistency levels cannot be met for most partitions, or for one whose replica on this node is out
-    /// of sync. Other partitions do not count, even if this node stores them: any two of five nodes share partitions
-    /// with each of the other three, so a load balancer would turn the loss of two nodes into a total outage.
+    /// Checks whether the default consistency levels cannot be met for most partitions, or for one whose replica on
+    /// this node is out of sync. Other partitions do not count, even if this node stores them: any two of five nodes
+    /// share partitions with each of the other three, so a load balancer would turn the loss of two nodes into a total
+    /// outage.
     /// </summary>
     public static string? Unservable(ClusterView view, Func<int, bool> isCompleteHere)
     {
@@ -49,7 +55,7 @@ internal static class PeerReadiness
         return affectsThisNode ? Describe(partitions, map) : null;
     }
 
-    /// <summary>The default consistency levels cannot be met for some partition, wherever it is stored.</summary>
+    /// <summary>Checks whether the default consistency levels cannot be met for some partition on any node.</summary>
     public static string? PartlyUnservable(ClusterView view, Func<int, bool> isCompleteHere) =>
         ClusterSummaries.ShortPartitions(view, isCompleteHere) is { Length: > 0 } partitions
             ? Describe(partitions, view.Map!)
@@ -59,7 +65,7 @@ internal static class PeerReadiness
         $"{partitions.Length} of {map.PartitionCount} partitions have too few replicas that are up and in sync "
         + "for the default consistency levels; start the nodes that are down, and let them catch up";
 
-    /// <summary>A member that may live is not linked yet.</summary>
+    /// <summary>Checks whether a member that may be alive is not connected yet.</summary>
     public static string? Unlinked(ClusterView view, TimeSpan serving)
     {
         if (serving > LinkingMax)
@@ -69,8 +75,9 @@ internal static class PeerReadiness
     }
 
     /// <summary>
-    /// Others are up, and what this node last heard of their copies is that they do not count yet. In a cluster that has just been formed all say so at first,
-    /// and the node would refuse what it is asked until it hears from them again.
+    /// Checks for partitions that lack a quorum because peers that are up last reported their replicas as catching up.
+    /// In a newly formed cluster, all nodes report that at first, and this node would refuse requests until their next
+    /// report.
     /// </summary>
     public static string? Unheard(ClusterView view, Func<int, bool> isCompleteHere, TimeSpan serving)
     {

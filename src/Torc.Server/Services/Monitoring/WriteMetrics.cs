@@ -4,7 +4,11 @@ using Torc.Server.Platform.Metrics;
 
 namespace Torc.Server.Services.Monitoring;
 
-/// <summary>The routes of writes and the outcomes of write batches, on the metrics page.</summary>
+/// <summary>
+/// The metrics for the routes (protocols) that writes take, and for transaction outcomes. A home is the shard that runs
+/// all transactions on a set of busy keys, and an envelope is a message that carries transactions there. A hold makes
+/// other requests queue at a key's coordinator.
+/// </summary>
 internal static class WriteMetrics
 {
     internal static void Write(PrometheusWriter to, TorcNode node)

@@ -13,7 +13,9 @@ internal sealed class KubernetesApi
 
     private KubernetesApi(Func<KubernetesClientConfiguration> configure) => _configure = configure;
 
-    /// <summary>Checks the credentials without sending a request. It reads no file that was not named.</summary>
+    /// <summary>
+    /// Checks the credentials without sending a request. It never falls back to a default kubeconfig.
+    /// </summary>
     /// <param name="user">The setting that needs Kubernetes.</param>
     /// <param name="kubeconfig">A file, or empty for the pod's service account.</param>
     /// <exception cref="SettingException">There are no usable credentials.</exception>
@@ -37,9 +39,9 @@ internal sealed class KubernetesApi
         return new KubernetesApi(() => Read(kubeconfig));
     }
 
-    /// <param name="roleAdvice">What to tell the operator if a permission is missing.</param>
-    /// <param name="work">The requests.</param>
-    /// <param name="cancelled">Ends them.</param>
+    /// <param name="roleAdvice">The advice to add to the error if a permission is missing.</param>
+    /// <param name="work">Sends the requests.</param>
+    /// <param name="cancelled">Cancels the requests.</param>
     /// <exception cref="ProvisionerException">A request failed.</exception>
     internal async Task<T> Call<T>(
         string roleAdvice, Func<KubernetesSession, Task<T>> work, CancellationToken cancelled)

@@ -8,8 +8,8 @@ namespace Torc.Server.Services.Scaling;
 
 /// <summary>
 /// Changes the replica count of the StatefulSet whose pods are the members. New nodes get the ordinals after the last
-/// member's, so a repeated order asks for the same pods. Only the last ordinals can be removed, and their volume claims
-/// are deleted too, because a node that has left must not come back with its data.
+/// member's, so a retried request asks for the same pods. Only the last ordinals can be removed, and their volume
+/// claims are deleted too, because a node that has left must not come back with its data.
 /// </summary>
 internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi api) : Provisioner
 {

@@ -5,8 +5,9 @@ using Torc.Core.Scaling;
 namespace Torc.Server.Services.Scaling;
 
 /// <summary>
-/// Asks <c>torc dev --auto</c>, whose children all nodes are: so they outlive the controller, and end with Ctrl-C. A call is one line of words each way. The answer is
-/// <see cref="Done"/> and the peer addresses, or why not.
+/// Asks the <c>torc dev --auto</c> process to start and stop nodes. All nodes are its children, so they outlive the
+/// node that runs the autoscaler, and stop with Ctrl-C. A request and its reply are one line each. The reply is
+/// <see cref="Done"/> followed by the peer addresses, or an error message.
 /// </summary>
 internal sealed class ProcessProvisioner(string socketPath) : Provisioner
 {

@@ -4,10 +4,13 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Services.Scaling;
 
-/// <summary>A provisioner could not do what it was asked. The message is for the operator, and is kept in the cluster map.</summary>
+/// <summary>A provisioning request failed. The message is for the operator, and is stored in the cluster map.</summary>
 internal sealed class ProvisionerException(string message) : Exception(message);
 
-/// <summary>Runs the controller's calls on the thread pool, each for a bounded time. Whatever goes wrong in one is its outcome, and never the node's end.</summary>
+/// <summary>
+/// Runs the autoscaler's requests to start or stop nodes on the thread pool, each with a timeout. An exception fails
+/// the request, but never stops the node.
+/// </summary>
 internal abstract class Provisioner : IProvisioner
 {
     private const int FailureLengthMax = 300;
@@ -17,14 +20,18 @@ internal abstract class Provisioner : IProvisioner
 
     internal TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Ends calls under way when the node stops.</summary>
+    /// <summary>Cancels the calls in progress when the node stops.</summary>
     internal CancellationToken Stopping { get; set; }
 
-    /// <summary>The one that the settings name, or null.</summary>
-    /// <exception cref="SettingException">They name several, or one that cannot work.</exception>
+    /// <summary>Creates the provisioner that the settings select, or returns null if there is none.</summary>
+    /// <exception cref="SettingException">
+    /// The settings select several provisioners, or one that cannot work.
+    /// </exception>
     internal static Provisioner? Of(SettingValues settings)
     {
-        Setting<string>[] named = [.. new[] { ScalingSettings.Command, ScalingSettings.StatefulSet, ScalingSettings.Socket }.Where(setting => settings.Get(setting).Length > 0)];
+        Setting<string>[] named =
+            [.. new[] { ScalingSettings.Command, ScalingSettings.StatefulSet, ScalingSettings.Socket }
+            .Where(setting => settings.Get(setting).Length > 0)];
         if (named.Length > 1)
             throw new SettingException(
                 $"{string.Join(" and ", named.Select(setting => $"{setting.Name} ({settings.PlaceOf(setting)})"))} "
@@ -64,10 +71,12 @@ internal abstract class Provisioner : IProvisioner
         }
     }
 
-    /// <summary>The peer addresses of the nodes that were started; none when some were given back.</summary>
+    /// <summary>
+    /// Starts or stops nodes. Returns the peer addresses of the new nodes, or an empty list for a removal.
+    /// </summary>
     protected abstract Task<IReadOnlyList<string>> Run(ProvisionerCall call, CancellationToken cancelled);
 
-    /// <summary>A call as another program is told it.</summary>
+    /// <summary>Formats a call as arguments for an external program.</summary>
     protected static string[] WordsOf(ProvisionerCall call) =>
         call.Wanted > 0 ? ["add", call.Order, $"{call.Wanted}", string.Join(',', call.Members)] : ["remove", .. call.GivenBack];
 }

@@ -10,7 +10,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Services.Scaling;
 
-/// <summary>Gives a node's controller its provisioner and the figures of the real process, and tells log and metrics what it does. It has no thread.</summary>
+/// <summary>
+/// Connects a node's autoscaler to its provisioner and to the process's resource usage, and reports its actions in the
+/// log and the metrics. It has no thread of its own.
+/// </summary>
 internal sealed partial class ScalingHost
 {
     private readonly TorcNode _node;
@@ -19,7 +22,7 @@ internal sealed partial class ScalingHost
     private ClusterMap? _logged;
     private ScalingNote? _lastNote;
 
-    /// <exception cref="SettingException">The settings name no provisioner that can work.</exception>
+    /// <exception cref="SettingException">The provisioner settings are invalid.</exception>
     internal ScalingHost(TorcNode node, LiveSettings live, ILogger log, CancellationToken stopping)
     {
         (_node, _live, _log) = (node, live, log);
@@ -29,16 +32,19 @@ internal sealed partial class ScalingHost
         _lastNote = ScalingState.Of(node.View.Map).Notes.LastOrDefault();
     }
 
-    /// <summary>Once a second, from one thread.</summary>
-    /// <param name="totals">Of storage.</param>
-    /// <param name="diskFreeBytes">Beside the logs; null where that is not known.</param>
+    /// <summary>
+    /// Measures the node's load, and logs new autoscaler decisions. One thread calls it once a second.
+    /// </summary>
+    /// <param name="totals">The storage statistics.</param>
+    /// <param name="diskFreeBytes">The free space on the logs' file system, or null if it is unknown.</param>
     internal void Look(StorageTotals totals, long? diskFreeBytes)
     {
         SettingValues settings = _live.Now;
         double processors = settings.Get(ScalingSettings.ProcessorBudget) is > 0 and int percent
             ? percent / 100.0
             : Math.Min(settings.EventLoops, Environment.ProcessorCount);
-        _node.Loads.Measure(SizesOf(settings, totals, Environment.WorkingSet, diskFreeBytes), (long)Environment.CpuUsage.TotalTime.TotalMicroseconds, processors, HostClock.Now);
+        _node.Loads.Measure(SizesOf(settings, totals, Environment.WorkingSet, diskFreeBytes),
+            (long)Environment.CpuUsage.TotalTime.TotalMicroseconds, processors, HostClock.Now);
         if (_node.View.Map is not { Scaling.IsEmpty: false } map || map == _logged)
             return;
         _logged = map;
@@ -47,7 +53,11 @@ internal sealed partial class ScalingHost
             Noted(_log, (_lastNote = note).Text);
     }
 
-    /// <summary>A cache is meant to be full, and with a disk only the directories of keys have to be in memory. A log holds garbage up to what compaction leaves.</summary>
+    /// <summary>
+    /// Computes memory and disk utilization. Memory counts as empty if eviction is on, because a cache is meant to be
+    /// full. With disk storage, only the key directories have to fit in memory. Disk usage excludes the garbage that
+    /// compaction is due to reclaim.
+    /// </summary>
     internal static NodeLoad SizesOf(SettingValues settings, StorageTotals totals, long residentBytes, long? diskFreeBytes)
     {
         long memoryMax = CacheSettings.LimitOf(settings, MemoryScope.Process) is > 0 and long given
@@ -85,6 +95,7 @@ internal sealed partial class ScalingHost
             status.State.Policy.NodesMax);
     }
 
+    /// <summary>Logs an entry of the autoscaler's history.</summary>
     [LoggerMessage(700, LogLevel.Information, "autoscale: {Note}")]
     private static partial void Noted(ILogger log, string note);
 }

@@ -5,8 +5,8 @@ using Torc.Sql.Sqlite;
 namespace Torc.Server.Services.Sql;
 
 /// <summary>
-/// The build that is one file has SQLite's library as a resource, and loads it out of memory. The runtime's own way unpacks it at each first start, into a home directory
-/// that a service may not have.
+/// Loads the SQLite library from memory in the single-file build, which embeds it as a resource. The runtime's own
+/// mechanism would extract it on first start into a home directory, which a service account may not have.
 /// </summary>
 internal static partial class EmbeddedSqlite
 {
@@ -15,14 +15,17 @@ internal static partial class EmbeddedSqlite
 
     private static readonly Lazy<nint> Library = new(Load);
 
-    /// <summary>Once, before SQL runs.</summary>
+    /// <summary>Registers the library resolver. Call it once, before any SQL runs.</summary>
     internal static void Offer()
     {
         if (typeof(EmbeddedSqlite).Assembly.GetManifestResourceInfo(Resource) is not null)
             NativeLibrary.SetDllImportResolver(typeof(SqliteMemory).Assembly, static (_, _, _) => Library.Value);
     }
 
-    /// <summary>The file stays open, so that no other library is ever loaded under its name.</summary>
+    /// <summary>
+    /// Loads the library from a memfd. The descriptor is never closed, so that its /proc path cannot be reused for
+    /// another library.
+    /// </summary>
     private static nint Load()
     {
         using Stream bytes = typeof(EmbeddedSqlite).Assembly.GetManifestResourceStream(Resource)!;

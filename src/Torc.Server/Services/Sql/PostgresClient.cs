@@ -14,7 +14,8 @@ using Torc.Sql.Wire;
 namespace Torc.Server.Services.Sql;
 
 /// <summary>
-/// A client of PostgreSQL, from its password on. It has the id of its inner connection, and ends with that. Its socket is read while a statement runs, so that its going is noticed.
+/// A PostgreSQL protocol connection, from authentication onward. It runs commands through an internal Redis connection,
+/// whose ID and lifetime it shares. The socket is read even while a statement runs, so that a disconnect is noticed.
 /// </summary>
 internal sealed class PostgresClient : SqlClient, IPostgresClient
 {
@@ -23,7 +24,8 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
     private readonly ConnectionContext _connection;
     private readonly InnerConnection _inner;
     private readonly Pipe _ahead = new(new PipeOptions(
-        readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: AheadBytesMax, resumeWriterThreshold: AheadBytesMax / 2, minimumSegmentSize: 16 << 10, useSynchronizationContext: false));
+        readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: AheadBytesMax,
+        resumeWriterThreshold: AheadBytesMax / 2, minimumSegmentSize: 16 << 10, useSynchronizationContext: false));
 
     private volatile PostgresSession? _session;
     private volatile bool _isEnding;
@@ -67,7 +69,10 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
         }
     }
 
-    /// <summary>On a thread of SQL. Without a password it stays the user that its inner connection is.</summary>
+    /// <summary>
+    /// Authenticates and opens the session, on a SQL thread. Without a password, the internal connection keeps its
+    /// current user.
+    /// </summary>
     internal void LogIn(Startup startup, byte[]? password)
     {
         if (password is not null)
@@ -91,7 +96,9 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
         _session.Open(startup, Key);
     }
 
-    /// <summary>Until the client or its inner connection ends. True: the inner one did.</summary>
+    /// <summary>
+    /// Serves the client until it disconnects or the internal connection closes. Returns true in the second case.
+    /// </summary>
     internal async Task<bool> Serve(PauseCheck pause)
     {
         Task reading = ReadAhead();
@@ -151,7 +158,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
         }
         catch (Exception gone) when (LingeringClose.IsGone(gone))
         {
-            // As when it closes.
+            // Treat a broken connection like a normal close.
         }
         Abandon();
         await _ahead.Writer.CompleteAsync();

@@ -12,7 +12,10 @@ using Torc.Sql.Wire;
 
 namespace Torc.Server.Services.Sql;
 
-/// <summary>Takes the clients of PostgreSQL, and logs them in. They ask for TLS in plain words first; from there on the door is that of all clients.</summary>
+/// <summary>
+/// Accepts and authenticates PostgreSQL clients. They request TLS with a plaintext message first. After that, the same
+/// TLS rules apply as on the Redis client port.
+/// </summary>
 internal sealed class PostgresPort(SqlRunner runner, RespListener listener, NodeTls tls, PauseBarrier barrier)
 {
     private const int EncryptionRequestsMax = 2;
@@ -53,11 +56,14 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         }
         catch (Exception gone) when (LingeringClose.IsGone(gone))
         {
-            // Nothing is left to say to it.
+            // The client has disconnected, so no error can be sent.
         }
     }
 
-    /// <summary>Answers what comes before TLS. A cancel may, also where TLS is required: libpq before 17 sends it so. False: that was all.</summary>
+    /// <summary>
+    /// Handles the messages that precede TLS. A cancel request is accepted in plaintext even if TLS is required,
+    /// because libpq before 17 sends it that way. Returns false after a cancel request, which ends the connection.
+    /// </summary>
     private async Task<bool> Negotiate(IDuplexPipe client)
     {
         for (int asked = 0; asked < EncryptionRequestsMax; asked++)
@@ -136,7 +142,9 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
             throw new SqlException(SqlState.TooManyConnections, "sorry, too many clients already (maxclients)");
     }
 
-    /// <summary>A small message: its letter if it has one, and what is behind its length.</summary>
+    /// <summary>
+    /// Reads a small pre-login message. Returns its type byte, if it has one, and its body, without the length field.
+    /// </summary>
     private static async Task<byte[]> Read(PipeReader input, int letters, bool staysUnread = false)
     {
         int head = letters + sizeof(int);

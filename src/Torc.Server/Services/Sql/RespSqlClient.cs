@@ -8,7 +8,10 @@ using Torc.Sql.Wire;
 
 namespace Torc.Server.Services.Sql;
 
-/// <summary>A connection that has sent TORC.SQL. Its calls come one at a time.</summary>
+/// <summary>
+/// The SQL session of a Redis connection (the outer connection) that has sent TORC.SQL. Statements run one at a time,
+/// through a separate inner connection.
+/// </summary>
 internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : SqlClient(runner, outer.Id)
 {
     private const int ShownBytesMax = 4_096;
@@ -19,7 +22,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
 
     protected override long RowsRead => _sql?.RowsRead ?? 0;
 
-    /// <summary>Under the lock of the outer connection.</summary>
+    /// <summary>Starts a statement on a SQL thread. The caller holds the outer connection's lock.</summary>
     internal void Begin(SqlCall call)
     {
         byte[] text = call.Arguments[0], reply = [];
@@ -36,7 +39,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
         });
     }
 
-    /// <summary>The outer connection has ended.</summary>
+    /// <summary>Cancels any running statement and ends the session, after the outer connection has closed.</summary>
     internal async Task Close()
     {
         Abandon();
@@ -53,7 +56,8 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
 
     private byte[] Run(SqlCall call)
     {
-        // A transaction whose inner connection was killed stays until its client ends it: what follows must not be made without what went before.
+        // If the inner connection was killed during a transaction, keep the session until the client ends that
+        // transaction. Otherwise the later statements would commit without the earlier ones.
         if (_sql is null || _identity != call.Identity || (Inner!.Client.IsClosed && !_sql.IsInTransaction))
         {
             EndSession();

@@ -7,7 +7,10 @@ using Torc.Sql;
 
 namespace Torc.Server.Services.Sql;
 
-/// <summary>A connection that uses SQL, of either port: what it runs now, and whether that is to end.</summary>
+/// <summary>
+/// A connection that uses SQL, through the PostgreSQL port or TORC.SQL. It tracks the running statement and its
+/// cancellation.
+/// </summary>
 internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 {
     private const int ShownLettersMax = 1_024;
@@ -51,10 +54,10 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 
     public byte[]? ReadTimeZone(string name) => TimeZoneFiles.Read(name);
 
-    /// <summary>Until the next statement nothing can be cancelled.</summary>
+    /// <summary>Marks the connection as idle, so that cancel requests are ignored until the next statement.</summary>
     public void Rest() => _work = null;
 
-    /// <summary>False when nothing runs. Any thread.</summary>
+    /// <summary>Cancels the running statement. Returns false if there is none. Thread-safe.</summary>
     internal bool TryCancel()
     {
         if (_work is not { } work)
@@ -63,7 +66,9 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
         return true;
     }
 
-    /// <summary>A cancel holds until <see cref="Rest"/>.</summary>
+    /// <summary>
+    /// Records the start of a statement. An earlier cancellation stays in effect until <see cref="Rest"/>.
+    /// </summary>
     protected void WorkOn(string text)
     {
         Work work = _work ?? new Work();
@@ -71,7 +76,7 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
         _work = work;
     }
 
-    /// <summary>Nobody waits for answers any more.</summary>
+    /// <summary>Cancels the current and all future statements, because the client has disconnected.</summary>
     protected void Abandon() => _isGone = true;
 
     private sealed class Work

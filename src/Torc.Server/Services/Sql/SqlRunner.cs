@@ -9,7 +9,9 @@ using Torc.Sql.Wire;
 
 namespace Torc.Server.Services.Sql;
 
-/// <summary>The connections of a node that use SQL, by the ids of their clients, and what they share. Any thread.</summary>
+/// <summary>
+/// Tracks a node's SQL connections by client ID, and owns their shared threads and limits. Thread-safe.
+/// </summary>
 internal sealed class SqlRunner : ISqlRunner
 {
     private readonly LiveSettings _settings;
@@ -53,14 +55,17 @@ internal sealed class SqlRunner : ISqlRunner
     public bool TryCancel(long client) => Find(client)?.TryCancel() ?? false;
 
     public IReadOnlyList<RunningStatement> RunningOf(string user) =>
-        [.. _clients.Values.Where(client => client.User == user).Select(static client => client.Running).OfType<RunningStatement>().OrderBy(static running => running.Client)];
+        [.. _clients.Values.Where(client => client.User == user).Select(static client => client.Running)
+            .OfType<RunningStatement>().OrderBy(static running => running.Client)];
 
     internal SqlClient? Find(long id) => _clients.GetValueOrDefault(id);
 
-    /// <summary>Only a connection of the port for PostgreSQL's clients has a key.</summary>
+    /// <summary>
+    /// Cancels the statement of the connection with this cancel key. Only PostgreSQL protocol connections have one.
+    /// </summary>
     internal void Cancel(CancelRequest key) => _clients.Values.OfType<PostgresClient>().FirstOrDefault(client => client.Key == key)?.TryCancel();
 
-    /// <summary>False: they are as many as may be.</summary>
+    /// <summary>Registers a client. Returns false if <c>sql-connections-max</c> has been reached.</summary>
     internal bool TryAdd(SqlClient client)
     {
         lock (_gate)
@@ -69,14 +74,18 @@ internal sealed class SqlRunner : ISqlRunner
 
     internal void Remove(SqlClient client) => _clients.TryRemove(client.Id, out _);
 
-    /// <summary>On a thread of SQL: a node that never runs any does not load SQLite.</summary>
+    /// <summary>
+    /// Applies SQLite's memory limit. It is called on a SQL thread when a session opens, so that a node that runs no
+    /// SQL never loads SQLite.
+    /// </summary>
     internal void LimitMemory()
     {
         _isUsed = true;
         SqliteMemory.Limit(Limits.MemoryBytesMax);
     }
 
-    internal InnerConnection Connect(string address, string localAddress, CertificateIdentity? visitor) => new(_open, _registry, address, localAddress, visitor);
+    internal InnerConnection Connect(string address, string localAddress, CertificateIdentity? visitor) =>
+        new(_open, _registry, address, localAddress, visitor);
 
     private static SqlLimits LimitsOf(SettingValues now) =>
         new() { TimeoutMs = now.Get(SqlSettings.TimeoutMs), RowsReadMax = now.Get(SqlSettings.RowsReadMax), MemoryBytesMax = now.Get(SqlSettings.MemoryMax) };

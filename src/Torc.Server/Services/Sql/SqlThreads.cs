@@ -1,8 +1,9 @@
 namespace Torc.Server.Services.Sql;
 
 /// <summary>
-/// The threads on which statements run: they block, and nest deeply. A connection has one piece of work at a time, so the limit of connections bounds the threads.
-/// The one that rested last is taken first, and the others end.
+/// A dedicated thread pool for SQL statements, which block and need large stacks. A connection runs one job at a time,
+/// so the connection limit bounds the number of threads. Idle threads are reused in LIFO order, so that surplus threads
+/// time out.
 /// </summary>
 internal sealed class SqlThreads
 {
@@ -12,7 +13,10 @@ internal sealed class SqlThreads
     private readonly Lock _gate = new();
     private readonly List<TaskCompletionSource<Job>> _idle = [];
 
-    /// <summary>Calls <paramref name="then"/> on the same thread, with what the work threw. The thread counts as free by then.</summary>
+    /// <summary>
+    /// Runs the work, and then calls <paramref name="then"/> on the same thread with its exception, if any. The thread
+    /// already counts as idle during that callback.
+    /// </summary>
     internal void Run(Action work, Action<Exception?> then)
     {
         var job = new Job(work, then);

@@ -4,8 +4,8 @@ namespace Torc.Server.Services.Sql;
 internal static class TimeZoneFiles
 {
     /// <summary>
-    /// Returns null if there is no such zone. Each part of the name is looked up in a directory listing, which
-    /// ignores its case and keeps it from leading out of the database.
+    /// Reads a zone's file, or returns null if there is no such zone. Each part of the name is matched against a
+    /// directory listing, which makes the lookup case-insensitive and prevents path traversal.
     /// </summary>
     public static byte[]? Read(string name)
     {

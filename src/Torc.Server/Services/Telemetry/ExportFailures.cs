@@ -2,7 +2,9 @@ using System.Diagnostics.Tracing;
 
 namespace Torc.Server.Services.Telemetry;
 
-/// <summary>The library tells only listeners of its events that an export failed. This tells the log, once a minute.</summary>
+/// <summary>
+/// Logs failed OTLP exports, at most once a minute. The OpenTelemetry SDK reports them only through its event source.
+/// </summary>
 internal sealed class ExportFailures(ILogger log) : EventListener
 {
     private const long PauseMs = 60_000;
@@ -14,7 +16,9 @@ internal sealed class ExportFailures(ILogger log) : EventListener
             EnableEvents(eventSource, EventLevel.Warning);
     }
 
-    /// <summary>Only the event's name is told: its text may repeat what the collector was sent.</summary>
+    /// <summary>
+    /// Logs only the event's name, because its text may repeat sensitive data that was sent to the collector.
+    /// </summary>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
         long told = Volatile.Read(ref _toldMs), now = Environment.TickCount64;

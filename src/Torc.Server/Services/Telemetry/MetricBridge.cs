@@ -4,12 +4,14 @@ using Torc.Server.Platform.Metrics;
 namespace Torc.Server.Services.Telemetry;
 
 /// <summary>
-/// Offers all that <c>/metrics</c> has as instruments of a meter, under the same names, so that no second list can fall behind. The first instrument has the page
-/// written, once for each export; series that are new get their instrument then.
+/// Publishes every metric of <c>/metrics</c> as a .NET instrument with the same name, so that there is no second list
+/// to maintain. The first instrument is a dummy whose callback collects the samples once per export, and creates
+/// instruments for new metrics.
 /// </summary>
 /// <remarks>
-/// .NET has no instrument for a histogram that was counted elsewhere, so its <c>_bucket</c>, <c>_sum</c> and <c>_count</c> go as sums. They are not marked as
-/// monotonic: a receiver for Prometheus would add <c>_total</c> to their names.
+/// .NET has no instrument for a pre-aggregated histogram, so <c>_bucket</c>, <c>_sum</c> and <c>_count</c> are exported
+/// as sums. They are not marked as monotonic, because a Prometheus receiver would then append <c>_total</c> to their
+/// names.
 /// </remarks>
 internal sealed class MetricBridge
 {

@@ -5,11 +5,18 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Services.Telemetry;
 
-/// <summary>The way in. It names no type of the library, which is loaded only by a node that sends something.</summary>
+/// <summary>
+/// The entry point for OTLP export. It references no OpenTelemetry type, so that the SDK is loaded only if the node
+/// exports something.
+/// </summary>
 internal static class NodeTelemetry
 {
-    /// <summary>Before the node's first session. Null: nothing is sent.</summary>
-    /// <exception cref="SettingException">The library refuses a variable of its own, such as the file of a certificate.</exception>
+    /// <summary>
+    /// Starts the export, or returns null if none is configured. Call it before the first client session.
+    /// </summary>
+    /// <exception cref="SettingException">
+    /// The SDK rejects one of its environment variables, such as a certificate path.
+    /// </exception>
     internal static IDisposable? Start(SettingValues settings, NodeMetrics commands, WorkLog work, Action<PrometheusWriter> writeMetrics, ILogger log)
     {
         var plan = TelemetryPlan.Of(settings, Environment.GetEnvironmentVariable);

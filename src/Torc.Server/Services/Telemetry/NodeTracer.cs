@@ -7,17 +7,23 @@ using Torc.Server.Services.Health;
 namespace Torc.Server.Services.Telemetry;
 
 /// <summary>
-/// Makes spans of commands, changes and repairs when they have ended: only then is it known which were slow. A span has no key, no value and no text of an error.
+/// Creates spans for commands, topology changes and repairs after they finish, because only then is it known which
+/// commands were slow. Spans contain no keys, values or error messages.
 /// </summary>
-/// <param name="sampledShare">Of the commands that are not slow.</param>
+/// <param name="sampledShare">The fraction of commands to trace among those that are not slow.</param>
 internal sealed class NodeTracer(ActivitySource source, double sampledShare) : ICommandTracer
 {
-    /// <summary>Of slow commands, and as many of others. On a node that has too much to do all are slow, and their spans are not to add to it.</summary>
+    /// <summary>
+    /// The rate limit, which applies separately to slow and to sampled commands. On an overloaded node every command is
+    /// slow, and tracing must not add to the load.
+    /// </summary>
     internal const int SpansPerSecondMax = 500;
 
     private static readonly SearchValues<byte> Capitals = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    /// <summary>A script chooses its error, first word and all. So only these are told by name.</summary>
+    /// <summary>
+    /// The only error codes that are reported by name, because a script can put arbitrary data into an error code.
+    /// </summary>
     private static readonly HashSet<string> ErrorWords =
     [
         .. LoadCounts.Faults, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT",
@@ -28,7 +34,9 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
 
     public void Answered(in AnsweredCommand command, ReadOnlySpan<byte> reply)
     {
-        if (command.IsSlow ? !_slow.TryTake(command.Now.MonotonicMicros) : Random.Shared.NextDouble() >= sampledShare || !_sampled.TryTake(command.Now.MonotonicMicros))
+        if (command.IsSlow
+            ? !_slow.TryTake(command.Now.MonotonicMicros)
+            : Random.Shared.NextDouble() >= sampledShare || !_sampled.TryTake(command.Now.MonotonicMicros))
             return;
         string name = command.Spec.Name.Replace('|', ' ').ToUpperInvariant();
         DateTimeOffset ended = DateTimeOffset.FromUnixTimeMilliseconds(command.Now.WallMs);
@@ -44,15 +52,20 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
 
     internal void Ended(Work work)
     {
-        using Activity? span = Begin($"torc.{work.Kind}", ActivityKind.Internal, DateTimeOffset.FromUnixTimeMilliseconds(work.BeganMs), DateTimeOffset.FromUnixTimeMilliseconds(work.EndedMs));
+        using Activity? span = Begin($"torc.{work.Kind}", ActivityKind.Internal,
+            DateTimeOffset.FromUnixTimeMilliseconds(work.BeganMs),
+            DateTimeOffset.FromUnixTimeMilliseconds(work.EndedMs));
         span?.SetTag("torc.what", work.What).SetTag("torc.total", work.Total).SetTag("torc.skipped", work.Skipped).SetTag("torc.rows_fetched", work.Rows);
     }
 
-    /// <summary>A span without a length would be taken to last until it is disposed.</summary>
+    /// <summary>
+    /// Creates a span that lasts at least one tick, because a span with no duration would be timed until it is
+    /// disposed.
+    /// </summary>
     private Activity? Begin(string name, ActivityKind kind, DateTimeOffset began, DateTimeOffset ended) =>
         source.StartActivity(name, kind, parentContext: default, startTime: began)?.SetEndTime((ended > began ? ended : began.AddTicks(1)).UtcDateTime);
 
-    /// <summary>Threads that meet at the turn of a second may take a few more.</summary>
+    /// <summary>A per-second span budget. Threads that race at the start of a second may exceed it slightly.</summary>
     private struct Allowance
     {
         private long _second;

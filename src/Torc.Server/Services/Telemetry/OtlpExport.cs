@@ -14,15 +14,20 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Server.Services.Telemetry;
 
-/// <summary>OpenTelemetry's providers at work. They send from threads of their own and drop what a collector does not take: no client ever waits for one.</summary>
+/// <summary>
+/// Owns the OpenTelemetry trace and metric providers. They export on their own threads and drop data that the collector
+/// does not accept, so clients never wait for the collector.
+/// </summary>
 internal sealed class OtlpExport : IDisposable
 {
     private const string Name = "Torc";
 
-    /// <summary>For what is left of each signal when the node stops.</summary>
+    /// <summary>The timeout for flushing each signal (traces or metrics) at shutdown.</summary>
     private const int LastExportMs = 1_000;
 
-    /// <summary>A dozen buckets for each command; the library's own limit is 2,000 series of a name.</summary>
+    /// <summary>
+    /// Raises the SDK's limit of 2,000 series per metric, because each command has a dozen latency buckets.
+    /// </summary>
     private const int BucketSeriesMax = 10_000;
 
     private readonly ActivitySource _source = new(Name, BuildInfo.Version);
@@ -34,7 +39,9 @@ internal sealed class OtlpExport : IDisposable
     private OtlpExport(ILogger log) => _failures = new ExportFailures(log);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    internal static IDisposable Start(TelemetryPlan plan, SettingValues settings, NodeMetrics commands, WorkLog work, Action<PrometheusWriter> writeMetrics, ILogger log)
+    internal static IDisposable Start(
+        TelemetryPlan plan, SettingValues settings, NodeMetrics commands, WorkLog work,
+        Action<PrometheusWriter> writeMetrics, ILogger log)
     {
         var export = new OtlpExport(log);
         try
@@ -42,7 +49,8 @@ internal sealed class OtlpExport : IDisposable
             if (plan.Traces is { } traces)
             {
                 var tracer = new NodeTracer(export._source, plan.SampledShare);
-                export._traces = OpenTelemetry.Sdk.CreateTracerProviderBuilder().SetResourceBuilder(Describe(settings)).AddSource(Name).SetSampler(new AlwaysOnSampler())
+                export._traces = OpenTelemetry.Sdk.CreateTracerProviderBuilder().SetResourceBuilder(Describe(settings))
+                    .AddSource(Name).SetSampler(new AlwaysOnSampler())
                     .AddOtlpExporter("traces", options => Aim(options, traces)).Build();
                 commands.Trace(tracer);
                 work.Ended += tracer.Ended;
@@ -56,7 +64,8 @@ internal sealed class OtlpExport : IDisposable
             }
             return export;
         }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException or InvalidOperationException or ArgumentException or NotSupportedException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException
+            or InvalidOperationException or ArgumentException or NotSupportedException)
         {
             export.Dispose();
             throw new SettingException(
@@ -76,7 +85,8 @@ internal sealed class OtlpExport : IDisposable
         _source.Dispose();
     }
 
-    private static MeterProvider MakeMetrics(OtlpTarget target, SettingValues settings) => OpenTelemetry.Sdk.CreateMeterProviderBuilder().SetResourceBuilder(Describe(settings)).AddMeter(Name)
+    private static MeterProvider MakeMetrics(OtlpTarget target, SettingValues settings) =>
+        OpenTelemetry.Sdk.CreateMeterProviderBuilder().SetResourceBuilder(Describe(settings)).AddMeter(Name)
         .AddView("*_bucket", new MetricStreamConfiguration { CardinalityLimit = BucketSeriesMax })
         .AddOtlpExporter("metrics", (options, reader) =>
         {
@@ -86,9 +96,13 @@ internal sealed class OtlpExport : IDisposable
         })
         .Build();
 
-    /// <summary>The instance is named as Prometheus would name it. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES have the last word.</summary>
+    /// <summary>
+    /// Builds the resource attributes. The instance ID matches Prometheus's instance label. OTEL_SERVICE_NAME and
+    /// OTEL_RESOURCE_ATTRIBUTES override these values.
+    /// </summary>
     private static ResourceBuilder Describe(SettingValues settings) => ResourceBuilder.CreateEmpty()
-        .AddService("torc", serviceVersion: BuildInfo.Version, serviceInstanceId: new HostAndPort(settings.AdvertisedHost, settings.AdvertisedHttpPort).ToString())
+        .AddService("torc", serviceVersion: BuildInfo.Version,
+            serviceInstanceId: new HostAndPort(settings.AdvertisedHost, settings.AdvertisedHttpPort).ToString())
         .AddTelemetrySdk()
         .AddEnvironmentVariableDetector();
 

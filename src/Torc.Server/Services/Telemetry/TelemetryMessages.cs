@@ -1,6 +1,6 @@
 namespace Torc.Server.Services.Telemetry;
 
-/// <summary>What a node's log says of OTLP; the numbers are stable.</summary>
+/// <summary>The log messages for OTLP export. Their event IDs must not change.</summary>
 internal static partial class TelemetryMessages
 {
     [LoggerMessage(800, LogLevel.Information, "exporting {Signal} to {Target} over OTLP")]

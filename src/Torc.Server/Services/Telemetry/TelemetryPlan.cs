@@ -3,29 +3,34 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Services.Telemetry;
 
-/// <summary>Where traces, or metrics, go.</summary>
-/// <param name="Address">Whole, with the path.</param>
-/// <param name="TimeoutMs">0: as the library has it.</param>
+/// <summary>The collector endpoint for one signal, traces or metrics.</summary>
+/// <param name="Address">The full URL, including the path.</param>
+/// <param name="TimeoutMs">The export timeout, or 0 for the SDK's default.</param>
 internal sealed record OtlpTarget(Uri Address, bool IsGrpc, string Headers, int TimeoutMs)
 {
-    /// <summary>For the log: headers and a query may hold a key.</summary>
+    /// <summary>
+    /// Omits the headers and the query string, which may contain an API key, so the result is safe to log.
+    /// </summary>
     public override string ToString() => Address.GetLeftPart(UriPartial.Path);
 }
 
 /// <summary>
-/// What a node sends by OTLP, by its settings and the variables of OpenTelemetry's specification. The library is not left to decide that: without an endpoint it
-/// would send to localhost, and a node that sends nothing is not to load it.
+/// The OTLP export configuration, derived from the node's settings and the standard OpenTelemetry environment
+/// variables. The SDK does not decide this itself, because it would send to localhost if no endpoint is set, and a node
+/// that exports nothing should not load it.
 /// </summary>
-/// <param name="Traces">Null: none are sent.</param>
-/// <param name="SampledShare">Of commands, from 0 to 1.</param>
-/// <param name="Problems">Variables that make no sense. They may be meant for other programs of the machine, so the node starts all the same.</param>
+/// <param name="Traces">The target for traces, or null if they are not exported.</param>
+/// <param name="SampledShare">The fraction of commands to trace, from 0 to 1.</param>
+/// <param name="Problems">
+/// Warnings about invalid variables. These may be meant for other programs on the machine, so the node starts anyway.
+/// </param>
 internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, double SampledShare, IReadOnlyList<string> Problems)
 {
     private const double ShareByDefault = 1e-4;
     private const int GrpcPort = 4317;
     private const string Prefix = "OTEL_EXPORTER_OTLP_";
 
-    /// <param name="variable">Of the environment, by its name.</param>
+    /// <param name="variable">Looks up an environment variable by name.</param>
     internal static TelemetryPlan Of(SettingValues settings, Func<string, string?> variable)
     {
         var problems = new List<string>();
@@ -46,23 +51,27 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
             return null;
         if (TelemetrySettings.AddressOf(endpoint) is not { } address)
             return Refused("ENDPOINT", "an address such as http://collector:4318, without a password");
-        bool? isGrpc = settings.Get(TelemetrySettings.Protocol) is not OtlpProtocol.Auto and var chosen ? chosen == OtlpProtocol.Grpc : given(NameOf("PROTOCOL"))?.ToLowerInvariant() switch
-        {
-            null => address.Port == GrpcPort,
-            "grpc" => true,
-            "http/protobuf" => false,
-            _ => null,
-        };
+        bool? isGrpc = settings.Get(TelemetrySettings.Protocol) is not OtlpProtocol.Auto and var chosen
+            ? chosen == OtlpProtocol.Grpc
+            : given(NameOf("PROTOCOL"))?.ToLowerInvariant() switch
+            {
+                null => address.Port == GrpcPort,
+                "grpc" => true,
+                "http/protobuf" => false,
+                _ => null,
+            };
         if (isGrpc is null)
             return Refused("PROTOCOL", "grpc or http/protobuf");
         string headers = settings.Get(TelemetrySettings.Headers) is { Length: > 0 } ownHeaders ? ownHeaders : given(NameOf("HEADERS")) ?? "";
         if (!TelemetrySettings.AreHeaders(headers))
             return Refused("HEADERS", TelemetrySettings.Headers.Range);
 
-        // An endpoint for one signal is taken as it is; one for all gets the signal's path.
+        // A signal-specific endpoint is used unchanged, but a shared endpoint gets the signal's path appended.
         if (isGrpc == false && (own.Length > 0 || NameOf("ENDPOINT") == $"{Prefix}ENDPOINT"))
             address = new UriBuilder(address) { Path = $"{address.AbsolutePath.TrimEnd('/')}/v1/{signal.ToLowerInvariant()}" }.Uri;
-        return new OtlpTarget(address, isGrpc.Value, headers, int.TryParse(given(NameOf("TIMEOUT")), NumberStyles.None, CultureInfo.InvariantCulture, out int timeoutMs) ? timeoutMs : 0);
+        return new OtlpTarget(address, isGrpc.Value, headers,
+            int.TryParse(given(NameOf("TIMEOUT")), NumberStyles.None, CultureInfo.InvariantCulture, out int timeoutMs)
+            ? timeoutMs : 0);
 
         string NameOf(string what) => given($"{Prefix}{signal}_{what}") is null ? $"{Prefix}{what}" : $"{Prefix}{signal}_{what}";
 
@@ -73,7 +82,10 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
         }
     }
 
-    /// <summary>No command has a parent, so the samplers that go by one are the same as those that do not.</summary>
+    /// <summary>
+    /// Returns the sampling ratio. Command spans have no parent, so each parent-based sampler is equivalent to its root
+    /// sampler.
+    /// </summary>
     private static double Share(SettingValues settings, Func<string, string?> given, List<string> problems)
     {
         if (settings.Get(TelemetrySettings.SampleOneIn) is >= 0 and int oneIn)
@@ -83,7 +95,8 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
             null => ShareByDefault,
             "always_on" => 1,
             "always_off" => 0,
-            "traceidratio" when double.TryParse(given("OTEL_TRACES_SAMPLER_ARG") ?? "1", CultureInfo.InvariantCulture, out double ratio) && ratio is >= 0 and <= 1 => ratio,
+            "traceidratio" when double.TryParse(given("OTEL_TRACES_SAMPLER_ARG") ?? "1",
+                CultureInfo.InvariantCulture, out double ratio) && ratio is >= 0 and <= 1 => ratio,
             _ => null,
         };
         if (share is null)

@@ -9,16 +9,21 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Services.Users;
 
 /// <summary>
-/// Writes the audit as lines of JSON, on a thread of its own: no client waits for it. The file is opened for each batch, so that it can be moved away at any time.
-/// What finds no room in the queue or on the disk is counted, and a line tells how many are missing.
+/// Writes the audit log as JSON lines on a dedicated thread, so that clients never wait for it. The file is reopened
+/// for each batch, so it can be rotated at any time. Records that do not fit in the queue or cannot be written are
+/// counted, and a later line reports how many were lost.
 /// </summary>
 internal sealed class AuditFile : IDisposable
 {
-    /// <summary>Denials, which anybody can cause, may fill only half of it: they never push out what an administrator did.</summary>
+    /// <summary>
+    /// The size limit of the queue. Denials, which anyone can cause, may fill only half of it, so that they cannot
+    /// crowd out administrative commands.
+    /// </summary>
     private const long WaitingBytesMax = 32 << 20;
 
     private const int BatchBytes = 1 << 20;
-    private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }; // no page shows it as HTML
+    // Relaxed escaping is safe, because the output is never embedded in HTML.
+    private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly BlockingCollection<byte[]> _waiting = [];
     private readonly string _path;
     private readonly Func<ushort> _node;
@@ -50,7 +55,10 @@ internal sealed class AuditFile : IDisposable
         Interlocked.Increment(ref _lost);
     }
 
-    /// <summary>Writes what waits. An empty line ends the writer: sessions that are still open may add more, which must not fail.</summary>
+    /// <summary>
+    /// Flushes the queue and stops the writer. It uses an empty line as a sentinel instead of closing the queue,
+    /// because open sessions may still add records, which must not throw.
+    /// </summary>
     public void Dispose()
     {
         _waiting.Add([]);
@@ -116,12 +124,18 @@ internal sealed class AuditFile : IDisposable
         }
     }
 
-    /// <summary>Returns why it cannot, or null.</summary>
+    /// <summary>Appends lines to the file. Returns an error message, or null on success.</summary>
     private string? Append(ReadOnlySpan<byte> lines)
     {
         try
         {
-            var options = new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.ReadWrite | FileShare.Delete, BufferSize = 0 };
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.Append,
+                Access = FileAccess.Write,
+                Share = FileShare.ReadWrite | FileShare.Delete,
+                BufferSize = 0
+            };
             if (!OperatingSystem.IsWindows())
                 options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
             using var file = new FileStream(_path, options);

@@ -1,6 +1,6 @@
 namespace Torc.Server.Services.Users;
 
-/// <summary>What a node's log says of users and the audit; the numbers are stable.</summary>
+/// <summary>The log messages for ACL users and the audit log. Their event IDs must not change.</summary>
 internal static partial class UserMessages
 {
     [LoggerMessage(400, LogLevel.Warning,

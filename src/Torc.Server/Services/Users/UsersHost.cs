@@ -4,12 +4,14 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Services.Users;
 
-/// <summary>Gives a node's <see cref="AccessControl"/> its settings and files, before any client comes.</summary>
+/// <summary>
+/// Configures a node's <see cref="AccessControl"/> from its settings and files, before any client connects.
+/// </summary>
 internal sealed class UsersHost : IDisposable
 {
     private readonly AuditFile? _audit;
 
-    /// <exception cref="SettingException">The file of users has a mistake, or the audit cannot be written.</exception>
+    /// <exception cref="SettingException">The ACL file is invalid, or the audit log cannot be written.</exception>
     internal UsersHost(TorcNode node, LiveSettings live, ILogger log)
     {
         AccessControl access = node.Access;

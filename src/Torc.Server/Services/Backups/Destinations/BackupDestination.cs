@@ -6,7 +6,7 @@ namespace Torc.Server.Services.Backups.Destinations;
 /// <summary>Opens the backup destination that the settings name.</summary>
 internal static class BackupDestination
 {
-    /// <summary>Does not contact the destination yet.</summary>
+    /// <summary>Creates the destination's client without contacting it.</summary>
     /// <param name="address">Overrides <see cref="BackupSettings.Destination"/>.</param>
     /// <exception cref="SettingException">The destination is missing or incompletely configured.</exception>
     internal static IBackupDestination Open(SettingValues settings, RetryPolicy retries, string? address = null)

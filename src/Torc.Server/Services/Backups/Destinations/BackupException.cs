@@ -7,5 +7,5 @@ internal class BackupException(string message, Exception? cause = null) : Except
     internal bool IsTransient { get; init; }
 }
 
-/// <summary>The destination has answered, and a file is missing or not as it was written.</summary>
+/// <summary>The destination is reachable, but a file in it is missing or corrupt.</summary>
 internal sealed class CorruptFileException(string message, Exception? cause = null) : BackupException(message, cause);

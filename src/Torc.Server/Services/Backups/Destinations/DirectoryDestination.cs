@@ -5,14 +5,17 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Services.Backups.Destinations;
 
 /// <summary>
-/// A directory as a place. The directory itself is never made: a share that is not mounted must not turn into a folder on the node's own disk.
-/// A file is written under a hidden name, synced and renamed.
+/// A backup destination in a directory. The root directory is never created, so that backups do not land on the node's
+/// own disk when a network share is not mounted. Each file is written under a hidden name, synced, and then renamed.
 /// </summary>
 internal sealed class DirectoryDestination(string root) : IBackupDestination
 {
     private const string UnfinishedPrefix = ".unfinished-";
 
-    /// <summary>Large, because each page reads all names again. It limits the files whose size is looked up.</summary>
+    /// <summary>
+    /// The page size of a listing, which limits the stat calls. It is large, because each page enumerates the whole
+    /// directory again.
+    /// </summary>
     private const int PageFilesMax = 20_000;
 
     /// <summary>An unfinished file of this age was left by a process that died.</summary>
@@ -70,7 +73,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
         return true;
     });
 
-    /// <summary>Removes what writers left in a folder, and in those within it, when they died.</summary>
+    /// <summary>Recursively deletes the temporary files that crashed writers left in a folder.</summary>
     internal Task RemoveUnfinished(string folder) => Try(folder, static path =>
     {
         foreach (FileInfo file in Directory.Exists(path) ? new DirectoryInfo(path).EnumerateFiles(UnfinishedPrefix + "*", SearchOption.AllDirectories) : [])
@@ -85,7 +88,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
     {
     }
 
-    /// <summary>Null: it was removed since it was listed.</summary>
+    /// <summary>Returns a file's name and size, or null if it was deleted after the listing.</summary>
     private static DestinationFile? Placed(FileInfo file)
     {
         try
@@ -104,7 +107,11 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
             throw new BackupException($"the directory {Address} does not exist; create or mount it");
     }
 
-    /// <summary>Not by way of Exists, which says no for every error too: a node removes its part of each backup that it does not find.</summary>
+    /// <summary>
+    /// Runs a file operation, and returns a fallback value if the path does not exist. It avoids File.Exists, which
+    /// also returns false on errors. That would lose data, because a node deletes its snapshot of any backup that it
+    /// cannot find.
+    /// </summary>
     private Task<T> TryIfThere<T>(string name, T otherwise, Func<string, T> call) => Try(name, path =>
     {
         try

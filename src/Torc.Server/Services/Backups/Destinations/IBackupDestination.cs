@@ -1,35 +1,38 @@
 namespace Torc.Server.Services.Backups.Destinations;
 
-/// <param name="Name">Within the folder that was listed.</param>
+/// <param name="Name">The name relative to the folder that was listed.</param>
 internal readonly record struct DestinationFile(string Name, long Bytes);
 
-/// <param name="Files">In ordinal order. Only the last page can be empty.</param>
+/// <param name="Files">The files in ordinal order. Only the last page can be empty.</param>
 internal sealed record DestinationPage(IReadOnlyList<DestinationFile> Files, bool IsLast)
 {
     internal static DestinationPage Empty { get; } = new([], IsLast: true);
 }
 
 /// <summary>
-/// Where backups are kept: files with names such as <c>a/b/c</c>. A file appears whole or not at all, and is durable when <see cref="Write"/> returns.
-/// Every failure is a <see cref="BackupException"/>. Thread-safe; calls may block, so none is made on an event loop.
+/// The storage for backups, which holds files with names such as <c>a/b/c</c>. A write is atomic, and is durable when
+/// <see cref="Write"/> completes. Every failure is a <see cref="BackupException"/>. Calls are thread-safe but may
+/// block, so never make them on an event loop.
 /// </summary>
 internal interface IBackupDestination : IDisposable
 {
-    /// <summary>For people; without secrets.</summary>
+    /// <summary>The destination's address for display, without credentials.</summary>
     string Address { get; }
 
-    /// <summary>The first files directly in a folder that sort after a name. A missing folder has none.</summary>
+    /// <summary>
+    /// Lists one page of the files directly in a folder, starting after a name. A missing folder is empty.
+    /// </summary>
     Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled);
 
-    /// <summary>The folders directly in a folder, in ordinal order. The empty name is the place itself.</summary>
+    /// <summary>Lists the immediate subfolders in ordinal order. The empty name means the destination's root.</summary>
     Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled);
 
-    /// <summary>False: there is no such file.</summary>
+    /// <summary>Copies a file into a stream. Returns false if the file does not exist.</summary>
     Task<bool> Read(string name, Stream into, CancellationToken cancelled);
 
-    /// <summary>Makes or replaces a file.</summary>
+    /// <summary>Creates or replaces a file.</summary>
     Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled);
 
-    /// <summary>Done too when there is no such file.</summary>
+    /// <summary>Deletes a file. It also succeeds if the file does not exist.</summary>
     Task Delete(string name, CancellationToken cancelled);
 }

@@ -5,10 +5,12 @@ internal sealed record RetryPolicy(int RetriesMax)
 {
     private const int FirstPauseMs = 100, PauseMsMax = 20_000, DoublingsMax = 16;
 
-    /// <summary>About two seconds. A node repeats the whole step anyway, and should report an outage early.</summary>
+    /// <summary>
+    /// Retries for about two seconds. A node repeats the whole step anyway, and should report an outage early.
+    /// </summary>
     internal static RetryPolicy OfNode { get; } = new(5);
 
-    /// <summary>About a minute.</summary>
+    /// <summary>Retries for about a minute.</summary>
     internal static RetryPolicy OfRestore { get; } = new(11);
 
     /// <summary>Called with each failure that is retried, from any thread.</summary>
@@ -16,7 +18,7 @@ internal sealed record RetryPolicy(int RetriesMax)
 
     internal Func<int, CancellationToken, Task> Delay { get; init; } = Task.Delay;
 
-    /// <summary>Doubles with each retry. Half of it is random, so that parallel requests drift apart.</summary>
+    /// <summary>Exponential backoff. Half of the delay is jitter, so that parallel requests drift apart.</summary>
     internal static int PauseMs(int retry)
     {
         int limitMs = Math.Min(PauseMsMax, FirstPauseMs << Math.Min(retry, DoublingsMax));

@@ -24,7 +24,7 @@ internal sealed class S3Destination : IBackupDestination
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>New connections follow changes in DNS.</summary>
+    /// <summary>Connections are replaced after this time, so that they follow DNS changes.</summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
     private readonly HttpClient _http;
@@ -77,7 +77,7 @@ internal sealed class S3Destination : IBackupDestination
         };
     }
 
-    /// <summary>S3 may return a page without files although more follow.</summary>
+    /// <summary>Returns the next nonempty page, because S3 may return an empty page although more follow.</summary>
     public async Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled)
     {
         string prefix = PrefixOf(folder);
@@ -126,7 +126,7 @@ internal sealed class S3Destination : IBackupDestination
         return await _client.PutObjectAsync(request, token);
     }, cancelled);
 
-    /// <summary>AWS reports success for a missing object, and Google Cloud Storage reports 404.</summary>
+    /// <summary>Ignores a missing object, for which AWS reports success but Google Cloud Storage reports 404.</summary>
     public Task Delete(string name, CancellationToken cancelled) =>
         IfThere(token => _client.DeleteObjectAsync(_bucket, _prefix + name, token), cancelled);
 
@@ -186,7 +186,10 @@ internal sealed class S3Destination : IBackupDestination
         }
     }
 
-    /// <summary>False: there is no such object. Any other 404 is about the bucket, or comes from a proxy.</summary>
+    /// <summary>
+    /// Sends a request, and returns false if the object does not exist. A 404 without NoSuchKey is an error, because it
+    /// is about the bucket or comes from a proxy.
+    /// </summary>
     private Task<bool> IfThere(
         Func<CancellationToken, Task> request, CancellationToken cancelled) => Send(async token =>
     {
@@ -201,7 +204,9 @@ internal sealed class S3Destination : IBackupDestination
         }
     }, cancelled);
 
-    /// <summary>The library's own timeout does not cover the body of a reply.</summary>
+    /// <summary>
+    /// Sends a request with a timeout, because the SDK's own timeout does not cover the response body.
+    /// </summary>
     private async Task<T> Send<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancelled)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancelled);

@@ -65,7 +65,10 @@ internal sealed partial class S3Errors(string address, SettingValues settings)
         _ => TransientCodes.Contains(reply.ErrorCode),
     };
 
-    /// <summary>A reply that ends early or has a wrong checksum is included, and a missing token file is not.</summary>
+    /// <summary>
+    /// Whether an exception is a network error. A truncated or corrupt reply counts as one, but a missing credentials
+    /// token file does not.
+    /// </summary>
     private static bool IsOfNetwork(Exception cause) => cause
         is HttpRequestException or OperationCanceledException or TimeoutException
         or AmazonUnmarshallingException or System.Net.Sockets.SocketException

@@ -4,10 +4,11 @@ using Torc.Server.Services.Backups.Destinations;
 namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>
-/// The name of a file of a node's archive: <c>TO-FROM</c> for a <see cref="ArchiveRange"/>, <c>TAKEN-base</c> for a <see cref="NodeSnapshot"/>. So a listing
-/// tells which moments the archive has.
+/// The name of a file in a node's continuous archive: <c>TO-FROM</c> for an increment (<see cref="ArchiveRange"/>), or
+/// <c>TIME-base</c> for a base snapshot (<see cref="NodeSnapshot"/>). A listing alone therefore shows which points in
+/// time the archive covers.
 /// </summary>
-/// <param name="FromMs">Of a base: the same as <paramref name="ToMs"/>.</param>
+/// <param name="FromMs">The start time, which equals <paramref name="ToMs"/> for a base snapshot.</param>
 internal readonly record struct ArchiveFile(long FromMs, long ToMs)
 {
     private const string BaseWord = "base";
@@ -20,7 +21,7 @@ internal readonly record struct ArchiveFile(long FromMs, long ToMs)
 
     internal static string Digits(long ms) => ms.ToString("d13", CultureInfo.InvariantCulture);
 
-    /// <summary>In the order of their ends. Pages are requested as the caller reads on.</summary>
+    /// <summary>Lists a node's archive in order of end time, fetching pages lazily.</summary>
     /// <param name="afterBaseMs">Only the files that end after this time are listed.</param>
     internal static async IAsyncEnumerable<ArchiveFile> List(BackupFolder folder, string node, long afterBaseMs = 0)
     {

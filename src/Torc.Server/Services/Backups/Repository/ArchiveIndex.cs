@@ -6,8 +6,9 @@ namespace Torc.Server.Services.Backups.Repository;
 internal readonly record struct Period(long FromMs, long ToMs);
 
 /// <summary>
-/// A summary of the listing of one node's archive, which grows by 17,280 names a day. The retention sweep stores it, so
-/// that a reader lists only the files after the last base in it. No file appears before a base once that base exists.
+/// A summary of the listing of one node's archive, which consists of bases (full snapshots) and increments, and grows
+/// by 17,280 files a day. The retention sweep stores the index, so that a reader lists only the files after its last
+/// base. That is safe because no file is ever added before an existing base.
 ///
 /// The stored index is only a cache. A reader lists the whole archive if it is missing or damaged. Older versions do
 /// not update it, but they only append files and delete the oldest ones, and a reader detects both.
@@ -19,12 +20,12 @@ internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
     /// <summary>The time of the newest file, or 0.</summary>
     internal long LatestMs { get; private set; }
 
-    /// <summary>Oldest first, with a gap between each two.</summary>
+    /// <summary>The restorable periods, oldest first. Consecutive periods are separated by a gap.</summary>
     internal IEnumerable<Period> Periods => Runs.Where(static run => run.FromMs < run.ToMs);
 
     internal static string PathOf(string node) => $"{BackupFolder.Nodes}/{node}/archive-index.json";
 
-    /// <summary>The index of the archive as it is now.</summary>
+    /// <summary>Reads the stored index, and brings it up to date from the listing.</summary>
     internal static async Task<ArchiveIndex> Read(BackupFolder folder, string node)
     {
         ArchiveIndex index = await Stored(folder, node) ?? new ArchiveIndex([], []);
@@ -65,7 +66,7 @@ internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
         }
     }
 
-    /// <summary>Files come in the order of their names. An increment that continues no run is ignored.</summary>
+    /// <summary>Adds the next file in name order. An increment that continues no run is ignored.</summary>
     private void Add(ArchiveFile file)
     {
         LatestMs = file.ToMs;

@@ -4,47 +4,63 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>What a cluster's folder held when it was read last.</summary>
-/// <param name="Orders">Of the backups under way, oldest first.</param>
-/// <param name="Backups">Oldest first.</param>
-/// <param name="Problem">Of a file that cannot be read; empty when all can.</param>
-internal sealed record BackupCatalog(BackupPolicy Policy, IReadOnlyList<BackupRequest> Orders, IReadOnlyList<Manifest> Backups, IReadOnlyDictionary<string, Verification> Verifications, string Problem)
+/// <summary>A cluster's backups and backup policy, as last read from the destination.</summary>
+/// <param name="Orders">The requests of the backups in progress, oldest first.</param>
+/// <param name="Backups">The manifests of the finished backups, oldest first.</param>
+/// <param name="Problem">The error for an unreadable or missing file, or empty.</param>
+internal sealed record BackupCatalog(
+    BackupPolicy Policy, IReadOnlyList<BackupRequest> Orders, IReadOnlyList<Manifest> Backups,
+    IReadOnlyDictionary<string, Verification> Verifications, string Problem)
 {
-    /// <summary>A scheduled backup that is no good is followed by another after so long, at the latest.</summary>
+    /// <summary>The maximum delay before the schedule retries after an incomplete or damaged backup.</summary>
     private const long RetryMs = 15 * 60_000;
 
-    /// <summary>A backup reads a segment back that no other has for so long.</summary>
+    /// <summary>A backup verifies an uploaded segment again if its last verification is older than this.</summary>
     internal const long VerifiedLifeMs = 7 * 86_400_000L;
 
     internal static BackupCatalog Empty { get; } = new(BackupPolicy.None, [], [], new Dictionary<string, Verification>(), "");
 
     internal Manifest? LastGood => Backups.LastOrDefault(IsGood);
 
-    /// <summary>When something was last found wrong with a backup's files; 0: never.</summary>
-    internal long DoubtedMs => Verifications.Values.Where(static found => found.Problems.Count > 0).Select(static found => found.BegunMs).DefaultIfEmpty().Max();
+    /// <summary>The start time of the latest verification that found damage, or 0.</summary>
+    internal long DoubtedMs => Verifications.Values.Where(static found => found.Problems.Count > 0)
+        .Select(static found => found.BegunMs).DefaultIfEmpty().Max();
 
-    /// <summary>When the schedule wants the next backup: at multiples of its interval since 1970, in UTC. Null: it wants none.</summary>
+    /// <summary>
+    /// When the next scheduled backup is due, or null if there is no schedule. Backups are due at multiples of the
+    /// interval since the Unix epoch.
+    /// </summary>
     internal long? NextMs => Policy.EveryMs == 0 ? null
         : Backups is not [.., Manifest last] ? 0
         : Math.Min(((last.AskedMs / Policy.EveryMs) + 1) * Policy.EveryMs, IsGood(last) ? long.MaxValue : last.EndedMs + RetryMs);
 
     internal bool IsGood(Manifest backup) => backup.IsComplete && Verifications.GetValueOrDefault(backup.Id) is not { Problems.Count: > 0 };
 
-    /// <summary>One whose date no clock has reached yet. Those after it get later dates still, and the schedule waits for them.</summary>
+    /// <summary>
+    /// Returns the first backup that is dated in the future, if any. Later backups get even later dates, and the
+    /// schedule stalls until the clock reaches them.
+    /// </summary>
     internal Manifest? FirstAhead(long nowMs) => Backups.FirstOrDefault(backup => backup.AskedMs > nowMs + RetryMs);
 
-    /// <summary>The last good one stays whatever its age. So do the last that was complete once, and the last of all: most of them can be read.</summary>
+    /// <summary>
+    /// Returns the backups that have outlived the retention. The latest good backup never expires. Neither do the
+    /// latest complete backup and the latest of all, because most of their data is readable even if they are damaged.
+    /// </summary>
     internal IEnumerable<Manifest> Expired(long nowMs) => Backups.Where(backup => Policy.KeepMs > 0 && backup.EndedMs < nowMs - Policy.KeepMs)
         .Except(new[] { LastGood, Backups.LastOrDefault(static backup => backup.IsComplete), Backups.Count == 0 ? null : Backups[^1] }.OfType<Manifest>());
 }
 
 /// <summary>
-/// Keeps a node's <see cref="BackupCatalog"/> up to date. The place is all that nodes share about backups, so one can be taken without a majority of the voters.
-/// Who changes something rings the bell afterwards, and the others read only the bell until it says something new. Thread-safe.
+/// Keeps a node's <see cref="BackupCatalog"/> up to date. Nodes coordinate backups only through the destination, so a
+/// backup works even if the cluster has lost its consensus majority. After each change, the writer stores a new random
+/// token in a change marker file, and the other nodes poll only that file. Thread-safe.
 /// </summary>
 internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
 {
-    /// <summary>A node may have died between a change and the bell.</summary>
+    /// <summary>
+    /// Forces a full read after this many polls, because a node may crash between making a change and updating the
+    /// marker.
+    /// </summary>
     private const int PollsPerReadMax = 60;
 
     private readonly SemaphoreSlim _reading = new(1);
@@ -55,10 +71,12 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
 
     internal BackupFolder Folder => folder;
 
-    /// <summary>Null before the place has answered once.</summary>
+    /// <summary>The most recently read catalog, or null before the first successful read.</summary>
     internal BackupCatalog? Now => _now;
 
-    /// <summary>From one task.</summary>
+    /// <summary>
+    /// Reads the change marker, and rereads the catalog if it has changed. Only one task may call this.
+    /// </summary>
     internal async Task<BackupCatalog> Poll()
     {
         using var bytes = new MemoryStream();
@@ -73,7 +91,8 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
 
     internal async Task<BackupCatalog> Ring()
     {
-        await folder.Place.Write(folder.PathOf(BackupFolder.Bell), Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(32, lowercase: true)), folder.Cancelled);
+        await folder.Place.Write(folder.PathOf(BackupFolder.Bell),
+            Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(32, lowercase: true)), folder.Cancelled);
         return await Read();
     }
 
@@ -99,7 +118,8 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
                 await folder.Delete(BackupFolder.FileOf(BackupFolder.Orders, ended.Id));
                 orders.Remove(ended);
             }
-            return _now = new BackupCatalog(policy ?? BackupPolicy.None, orders, backups, verifications.ToDictionary(static found => found.Id), problems.FirstOrDefault(""));
+            return _now = new BackupCatalog(policy ?? BackupPolicy.None, orders, backups,
+                verifications.ToDictionary(static found => found.Id), problems.FirstOrDefault(""));
         }
         finally
         {
@@ -107,7 +127,7 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
         }
     }
 
-    /// <summary>Its id is above that of every other.</summary>
+    /// <summary>Requests a new backup, with an ID that sorts after those of all existing backups.</summary>
     internal async Task<BackupRequest> Order(BackupCatalog known, long nowMs, bool isScheduled)
     {
         long askedMs = Math.Max(nowMs, known.Backups is [.., Manifest last] ? last.AskedMs + 1 : 0);
@@ -117,7 +137,10 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
         return order;
     }
 
-    /// <summary>Adds the time of the cut to a request, unless another node has done so, or has ended it.</summary>
+    /// <summary>
+    /// Records in a request the time at which all nodes cut their logs, unless another node has already done so or has
+    /// finished the backup.
+    /// </summary>
     internal async Task SetCut(BackupRequest order, long cutMs)
     {
         string file = BackupFolder.FileOf(BackupFolder.Orders, order.Id);
@@ -126,8 +149,14 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
         await Ring();
     }
 
-    /// <summary>Each node removes its part, and the pieces that only it needed, when it hears the bell.</summary>
-    /// <remarks>Word of damage outlives its backup, because the next one would else take the same pieces unread.</remarks>
+    /// <summary>
+    /// Deletes the manifests of backups. When a node sees the change, it deletes its own snapshots of those backups,
+    /// and the data files that only they needed.
+    /// </summary>
+    /// <remarks>
+    /// A verification that found damage outlives its backup, because the next backup would otherwise reuse the damaged
+    /// files without checking them.
+    /// </remarks>
     internal async Task Remove(IEnumerable<string> ids, long nowMs)
     {
         foreach (string id in ids)

@@ -5,15 +5,18 @@ using Torc.Storage.Disk;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>One cluster's folder of a place: the names of its files, and how they are read. Every failure is a <see cref="BackupException"/>.</summary>
-/// <param name="Cluster">Its id, as <see cref="NameOf(ulong)"/> writes it.</param>
-/// <param name="Cancelled">Ends every call.</param>
+/// <summary>
+/// One cluster's folder in a backup destination: it defines the file names, and reads and writes the files. Log
+/// segments are stored in pieces, which are files of up to 4 MiB. Every failure is a <see cref="BackupException"/>.
+/// </summary>
+/// <param name="Cluster">The cluster ID, formatted by <see cref="NameOf(ulong)"/>.</param>
+/// <param name="Cancelled">Cancels all calls.</param>
 internal sealed record BackupFolder(IBackupDestination Place, string Cluster, CancellationToken Cancelled)
 {
     internal const string Bell = "bell", PolicyFile = "policy.json", Orders = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
     internal const string Ending = ".json";
 
-    /// <summary>For small files, whose time is all latency.</summary>
+    /// <summary>The concurrency for small files, whose request time is dominated by latency.</summary>
     internal const int ParallelRequestsMax = 16;
 
     /// <summary>Awaited before each page of a listing, so that other work need not wait for a long one.</summary>
@@ -21,7 +24,10 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
 
     internal static string NameOf(ulong clusterId) => clusterId.ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>A node that lost its data has another birth, and so another folder.</summary>
+    /// <summary>
+    /// Returns a node's folder name. It includes the node's birth, which identifies its data directory, so a node that
+    /// lost its data gets a new folder.
+    /// </summary>
     internal static string NameOf(Torc.Core.Maps.NodeInfo node) => string.Create(CultureInfo.InvariantCulture, $"node-{node.Id}-{node.Birth:x8}");
 
     internal static string FileOf(string folder, string id) => $"{folder}/{id}{Ending}";
@@ -38,13 +44,13 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     internal static string? IdOf(DestinationFile file) =>
         file.Name.EndsWith(Ending, StringComparison.Ordinal) ? file.Name[..^Ending.Length] : null;
 
-    /// <summary>The ids of the clusters that have written to a place.</summary>
+    /// <summary>Lists the IDs of the clusters that have written to a destination.</summary>
     internal static async Task<string[]> Clusters(IBackupDestination place, CancellationToken cancelled) =>
         [.. (await place.Folders("", cancelled)).Where(static name => name.Length == 2 * sizeof(ulong) && name.All(char.IsAsciiHexDigitLower))];
 
     internal string PathOf(string name) => $"{Cluster}/{name}";
 
-    /// <summary>The files of a folder that sort after a name. Pages are requested as the caller reads on.</summary>
+    /// <summary>Lists the files of a folder that sort after a name, fetching pages lazily.</summary>
     internal async IAsyncEnumerable<DestinationFile> Files(string folder, string after = "")
     {
         while (true)
@@ -81,11 +87,11 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
 
     internal Task<IReadOnlyList<string>> NodeFolders() => Place.Folders(PathOf(Nodes), Cancelled);
 
-    /// <summary>What <see cref="FileOf"/> was given for each file of a folder, in order.</summary>
+    /// <summary>Lists the IDs of a folder's JSON files (see <see cref="FileOf"/>) in ordinal order.</summary>
     internal async Task<string[]> Ids(string folder) =>
         [.. (await Files(folder).ToListAsync()).Select(IdOf).OfType<string>().Order(StringComparer.Ordinal)];
 
-    /// <summary>Null: there is no such file.</summary>
+    /// <summary>Reads and decodes a JSON file. Returns null if it does not exist.</summary>
     internal async Task<T?> Find<T>(string name)
         where T : class
     {
@@ -102,7 +108,9 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
 
     internal Task Delete(string name) => Place.Delete(PathOf(name), Cancelled);
 
-    /// <summary>Oldest first. One that is damaged is told of and left out.</summary>
+    /// <summary>
+    /// Reads all manifests, oldest first. A damaged manifest is reported to the callback and skipped.
+    /// </summary>
     internal async Task<List<Manifest>> Manifests(Action<string> tell)
     {
         var manifests = new List<Manifest>();
@@ -121,7 +129,10 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         return manifests;
     }
 
-    /// <summary>A node whose part is missing or damaged is absent. A failure of the destination is thrown.</summary>
+    /// <summary>
+    /// Reads the node snapshots of a backup. A node whose snapshot is missing or damaged is listed as absent, but a
+    /// failure of the destination throws.
+    /// </summary>
     internal async Task<RestorePoint> Open(Manifest backup)
     {
         (List<NodeSnapshot> nodes, List<string> absent) = ([], []);
@@ -145,7 +156,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
                 $"backup {backup.Id} contains no data from any node ({string.Join("; ", absent)})");
     }
 
-    /// <summary>Its bytes, in the buffer, once their checksum was found right.</summary>
+    /// <summary>Reads a piece into the buffer, verifies its checksum, and returns its bytes.</summary>
     internal async Task<ArraySegment<byte>> ReadPiece(string node, SegmentChunk piece, MemoryStream buffer)
     {
         string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
@@ -157,7 +168,10 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         return isThere ? Content(buffer) : throw new CorruptFileException($"{name} is missing");
     }
 
-    /// <summary>Writes the file of a segment, as far as it counts. Its name is known to be a plain one of a log when this returns.</summary>
+    /// <summary>
+    /// Writes the valid prefix of a segment to a stream. It also validates the segment's name, so the caller can then
+    /// safely use that name as a file name.
+    /// </summary>
     internal async Task CopySegment(string node, StoredSegment segment, Stream into)
     {
         using var buffer = new MemoryStream();
@@ -165,9 +179,9 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             node, segment, part => into.WriteAsync(part, Cancelled), buffer, static _ => Task.CompletedTask);
     }
 
-    /// <param name="take">Gets the parts in order, and may change their bytes.</param>
-    /// <param name="buffer">For one piece.</param>
-    /// <param name="pace">Awaited before so many bytes are read.</param>
+    /// <param name="take">Receives the data in order, and may modify it in place.</param>
+    /// <param name="buffer">Holds one piece at a time.</param>
+    /// <param name="pace">Awaited with the size of each piece before it is read.</param>
     internal async Task CopySegment(
         string node, StoredSegment segment, Func<Memory<byte>, ValueTask> take, MemoryStream buffer,
         Func<int, Task> pace)
@@ -194,7 +208,10 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         return await Place.ListPage(PathOf(folder), after, Cancelled);
     }
 
-    /// <summary>A file counts as damaged only if two reads fail its check, because a proxy can spoil a reply.</summary>
+    /// <summary>
+    /// Reads and validates a file. It counts as damaged only if two reads fail the check, because a proxy can corrupt a
+    /// response.
+    /// </summary>
     private async Task<bool> ReadChecked(string path, MemoryStream buffer, Action<ArraySegment<byte>> check)
     {
         for (bool isLast = false; ; isLast = true)

@@ -8,7 +8,7 @@ using Torc.Server.Services.Backups.Destinations;
 namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>
-/// A file of a place that is no piece. It is JSON, with its checksum at a fixed place:
+/// The format of the metadata files in a backup destination: JSON with a checksum at a fixed offset.
 /// <code>{"format":1,"sha256":"64 digits","content":CONTENT}</code>
 /// The checksum covers the bytes of the content.
 /// </summary>
@@ -32,7 +32,7 @@ internal static class ChecksummedJson
         return [.. Head, .. Encoding.ASCII.GetBytes(Checksum(content)), .. Neck, .. content, .. Tail];
     }
 
-    /// <param name="name">For the message of a <see cref="BackupException"/>.</param>
+    /// <param name="name">The file name to use in a <see cref="BackupException"/>.</param>
     internal static T Decode<T>(ReadOnlySpan<byte> file, string name)
     {
         int start = Head.Length + Digits + Neck.Length;
@@ -54,7 +54,8 @@ internal static class ChecksummedJson
     private static JsonTypeInfo<T> InfoOf<T>() => (JsonTypeInfo<T>)BackupJson.Default.GetTypeInfo(typeof(T))!;
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(NodeSnapshot))]
 [JsonSerializable(typeof(ArchiveRange))]
 [JsonSerializable(typeof(ArchiveIndex))]

@@ -5,15 +5,16 @@ using Torc.Server.Services.Backups.Destinations;
 namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>
-/// Whether the logs of some nodes hold every acknowledged write of a partition. They do when the replicas that are
-/// absent or were not in sync could not have acknowledged a write by themselves, neither at QUORUM nor at the level of
-/// any keyspace. While a partition moves, a write meets its level in the old set too.
+/// Decides whether the backed-up logs of some nodes cover a partition, that is, contain all of its acknowledged writes.
+/// They do if the replicas that are absent or were not in sync could not have acknowledged a write by themselves,
+/// either at QUORUM or at the write consistency level of any database. While a partition moves, a write also meets its
+/// level in the old replica set.
 /// </summary>
 /// <remarks>
-/// With sloppy quorums, a hint on a node that is no replica can stand in for a replica. The logs may lack that hint if
-/// the node is absent, if its log is damaged, or if it delivered and dropped the hint after the target's log was cut.
-/// Each such node counts as one more lacking replica in its data centre. The coordinator of a write is a replica and
-/// stores the write itself, so only writes of a lacking coordinator can be missed.
+/// With sloppy quorums, a hint on a node that is not a replica can stand in for a replica. The logs may lack that hint
+/// if the node is absent, if its log is damaged, or if it delivered and dropped the hint after the target's log was
+/// cut. Each such node counts as one more missing replica in its data center. The coordinator of a write is a replica
+/// and stores the write itself, so a write can be missed only if its coordinator is missing.
 /// </remarks>
 internal static class Coverage
 {
@@ -24,8 +25,11 @@ internal static class Coverage
                 $"the cluster map of {node.Folder} cannot be read; use a version of Torc at least as new as the one "
                 + "that wrote it");
 
-    /// <summary>A data center that was wrongly declared lost keeps archiving writes that must not come back.</summary>
-    /// <param name="otherMaps">Maps that nodes without a snapshot had by that time.</param>
+    /// <summary>
+    /// Filters out the nodes that a failover declared lost. If their data center is in fact still running, it keeps
+    /// archiving writes that must not be restored.
+    /// </summary>
+    /// <param name="otherMaps">The cluster maps that nodes without a snapshot had at the restore time.</param>
     internal static List<NodeSnapshot> WithoutLostNodes(List<NodeSnapshot> nodes, params List<ClusterMap> otherMaps)
     {
         List<ClusterMap> maps = [.. nodes.Select(MapOf), .. otherMaps];
@@ -36,7 +40,8 @@ internal static class Coverage
             && !later.HasMember(node, own.NodeOf(node)?.Birth ?? 0);
     }
 
-    /// <param name="partitions">Of the cluster.</param>
+    /// <summary>Returns the partitions that may lack acknowledged writes.</summary>
+    /// <param name="partitions">The number of partitions in the cluster.</param>
     /// <param name="atMs">The point in time, or when the backup was requested. No log was cut earlier.</param>
     internal static int[] Uncovered(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)
     {
@@ -56,8 +61,9 @@ internal static class Coverage
     }
 
     /// <summary>
-    /// The causal time at which enough nodes cut their logs to cover every partition, or null if there is none. Those
-    /// logs have all of each transaction or nothing. A node without a causal time may not have passed the time on.
+    /// Returns the causal time (Lamport time) at which enough nodes cut their logs to cover every partition, or null.
+    /// Those logs contain each transaction completely or not at all. The result is also null if any node has no causal
+    /// time, because that node may not have propagated the time to its peers.
     /// </summary>
     internal static long? CommonCutMs(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs) =>
         nodes.Any(static node => node.CutMs is null)
@@ -65,16 +71,22 @@ internal static class Coverage
             : nodes.GroupBy(static node => node.CutMs).OrderByDescending(static cut => cut.Count())
                 .FirstOrDefault(cut => Uncovered([.. cut], partitions, atMs).Length == 0)?.Key;
 
-    /// <summary>Each hint of the node is still in its log, or reached its target before any log was cut.</summary>
+    /// <summary>
+    /// Whether each of the node's hints is still in its log, or reached its target before any log was cut.
+    /// </summary>
     private static bool HasAllHints(NodeSnapshot node, int partition, long firstCutMs) => node.Shards.Any(shard =>
         shard.Index == partition % node.Shards.Count && (shard.HintsSettledMs ?? 0) < firstCutMs);
 
-    /// <summary>Nodes may be an epoch apart. A copy counts in the set that its own node went by.</summary>
+    /// <summary>
+    /// Whether a partition is covered under one cluster map. Nodes can be an epoch apart, so a replica counts only if
+    /// its own map had the same replica set.
+    /// </summary>
     private static bool IsCovered(ClusterMap map, int partition, Copy[] copies, NodeInfo[] hintsInDoubt)
     {
         ushort[] replicas = map.ReplicasOf(partition).ToArray();
         ReplicaSet lacking = ReplicaSet.FirstOf(replicas.Length);
-        foreach (Copy copy in copies.Where(copy => copy.Whole.Contains(partition) && copy.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
+        foreach (Copy copy in copies.Where(copy => copy.Whole.Contains(partition)
+            && copy.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
             lacking = lacking.Without(Array.IndexOf(replicas, copy.Node));
 
         // While a partition moves, the coordinator may be a node of the new set.
@@ -85,7 +97,10 @@ internal static class Coverage
             .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(lacking)));
     }
 
-    /// <summary>A fallback keeps at most one hint of a write, which counts only in its own data centre.</summary>
+    /// <summary>
+    /// Adds the replicas for which a missing hint could have stood in. A fallback node stores at most one hint per
+    /// write, which counts only in its own data center.
+    /// </summary>
     private static ReplicaSet WithHinted(ReplicaSet lacking, ClusterMap map, ushort[] replicas, NodeInfo[] hintsInDoubt)
     {
         foreach (NodeInfo fallback in hintsInDoubt.Where(node => !replicas.Contains(node.Id)))

@@ -3,18 +3,23 @@ using Torc.Storage;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>A shard's log between two turns.</summary>
-/// <param name="Segments">Oldest first.</param>
-/// <param name="Whole">See <see cref="ShardSnapshot"/>.</param>
+/// <summary>The state of a shard's log between two turns (batches of requests).</summary>
+/// <param name="Segments">The log's segments, oldest first.</param>
+/// <param name="Whole">The partitions for which this shard had an in-sync replica.</param>
 internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] Whole, ClusterMap Map)
 {
     /// <summary>See <see cref="ShardSnapshot.HintsSettledMs"/>.</summary>
     internal long HintsSettledMs { get; init; }
 
-    /// <summary>How often the node's causal clock had broken its order by then.</summary>
+    /// <summary>
+    /// How often the node's causal (Lamport) clock had failed to preserve causal order so far, for example by rejecting
+    /// a peer's time.
+    /// </summary>
     internal long ClockBreaks { get; init; }
 
-    /// <summary>Whether the marks from an earlier state to this one order every effect after its cause.</summary>
+    /// <summary>
+    /// Whether the time marks between an earlier state and this one order every effect after its cause.
+    /// </summary>
     internal bool IsCausalSince(LogState earlier) =>
         earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;
 

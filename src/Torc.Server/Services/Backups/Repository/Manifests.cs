@@ -1,14 +1,21 @@
-// What the files of a place say (docs/internals/formats/backup.md). Times are Unix milliseconds by the clock of the node that wrote them.
-// The names of the members are the format.
+// The metadata files of a backup destination (docs/internals/formats/backup.md). Member names are part of the JSON
+// format, and must not change. Times are Unix milliseconds by the clock of the node that wrote them.
+//
+// A turn is one batch of requests on a shard. Causal time is a Lamport clock that the nodes share, so that their logs
+// can be cut consistently.
 
 using System.Text.Json.Serialization;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>Bytes of a segment's file, as they are on the node's disk.</summary>
-/// <param name="Name">In the node's folder of pieces: a label, a hyphen, and the SHA-256 of the bytes.</param>
-/// <param name="Offset">In the segment.</param>
+/// <summary>
+/// A piece: a range of a log segment that is stored as one file, exactly as it is on the node's disk.
+/// </summary>
+/// <param name="Name">
+/// The file name: the time of the upload's snapshot or increment, a hyphen, and the SHA-256 of the bytes.
+/// </param>
+/// <param name="Offset">The offset in the segment.</param>
 internal sealed record SegmentChunk(string Name, int Offset, int Bytes)
 {
     internal int End => Offset + Bytes;
@@ -17,30 +24,30 @@ internal sealed record SegmentChunk(string Name, int Offset, int Bytes)
         content.Length == Bytes && Name.EndsWith(ChecksummedJson.Checksum(content), StringComparison.Ordinal);
 }
 
-/// <param name="Name">As on the node's disk: that of an encrypted one has its key id and salt.</param>
-/// <param name="Bytes">How much of it counts. The last piece may reach further.</param>
-/// <param name="Pieces">By offset; they may overlap.</param>
+/// <param name="Name">The file name on the node's disk, which includes the key ID and salt if it is encrypted.</param>
+/// <param name="Bytes">The valid length. The last piece may extend beyond it.</param>
+/// <param name="Pieces">The pieces in order of offset. They may overlap.</param>
 internal sealed record StoredSegment(string Name, long Sequence, int Bytes, IReadOnlyList<SegmentChunk> Pieces);
 
 /// <summary>One shard's log up to the end of a turn.</summary>
-/// <param name="EndOffset">A log offset.</param>
-/// <param name="Whole">Partitions of which the node was a replica, with a copy that counted.</param>
+/// <param name="EndOffset">The log offset at which the snapshot ends.</param>
+/// <param name="Whole">The partitions for which the node had an in-sync replica.</param>
 internal sealed record ShardSnapshot(int Index, long EndOffset, IReadOnlyList<int> Whole, IReadOnlyList<StoredSegment> Segments)
 {
     /// <summary>
-    /// Every hint that this log has dropped was on its target before this time, by the clock of any node. A log that
-    /// was cut earlier may lack such a write. Null: the node's version did not record hint deliveries.
+    /// Every hint that this log has dropped had reached its target before this time, by the clock of any node. A log
+    /// that was cut earlier may lack such a write. Null if the node's version did not record hint deliveries.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? HintsSettledMs { get; init; }
 
-    /// <summary>A damaged log vouches neither for its replicas nor for its hints.</summary>
+    /// <summary>Returns a copy for a damaged log, whose replicas and hints cannot be relied on.</summary>
     internal ShardSnapshot AsDamaged() => this with { Whole = [], HintsSettledMs = long.MaxValue };
 }
 
 /// <summary>A snapshot of one node: its part of a backup, or a base of its archive.</summary>
-/// <param name="Folder">The node's, in the cluster's folder of nodes.</param>
-/// <param name="Map">The cluster map by which it went.</param>
+/// <param name="Folder">The name of the node's folder in the destination.</param>
+/// <param name="Map">The encoded cluster map that the node was using.</param>
 internal sealed record NodeSnapshot(string Folder, ushort Id, long TakenMs, int SegmentBytes, byte[] Map, IReadOnlyList<ShardSnapshot> Shards)
 {
     /// <summary>The logs have exactly the turns before this causal time. Null if that is not known.</summary>
@@ -50,14 +57,20 @@ internal sealed record NodeSnapshot(string Folder, ushort Id, long TakenMs, int 
     internal IEnumerable<StoredSegment> Segments => Shards.SelectMany(static shard => shard.Segments);
 }
 
-/// <summary>What one shard appended in a <see cref="ArchiveRange"/>.</summary>
-/// <param name="Marks">As <see cref="TimeMarks"/> draws them.</param>
-/// <param name="Log">Its segments have the pieces from <paramref name="FromOffset"/> on. Whole is what was so at both ends.</param>
+/// <summary>The data that one shard appended during an <see cref="ArchiveRange"/>.</summary>
+/// <param name="Marks">The index from time to log offset, encoded by <see cref="TimeMarks"/>.</param>
+/// <param name="Log">
+/// The log from <paramref name="FromOffset"/> on. It lists a partition as in sync only if it was in sync at both ends
+/// of the range.
+/// </param>
 internal sealed record ShardArchiveRange(long FromOffset, byte[] Marks, ShardSnapshot Log);
 
 internal sealed record ArchivedMap(long AtMs, byte[] Map);
 
-/// <summary>A step of a node's archive. It has the moments after <paramref name="FromMs"/>, up to and with <paramref name="ToMs"/>.</summary>
+/// <summary>
+/// An increment of a node's archive, which covers the time after <paramref name="FromMs"/>, up to and including
+/// <paramref name="ToMs"/>.
+/// </summary>
 internal sealed record ArchiveRange(
     long FromMs, long ToMs, IReadOnlyList<ArchivedMap> Maps, IReadOnlyList<ShardArchiveRange> Shards)
 {
@@ -66,7 +79,8 @@ internal sealed record ArchiveRange(
     public bool IsCausal { get; init; }
 }
 
-/// <summary>A backup is wanted.</summary>
+/// <summary>A request for a backup that has not finished yet.</summary>
+/// <param name="AskedMs">When the backup was requested.</param>
 internal sealed record BackupRequest(string Id, long AskedMs, bool IsScheduled)
 {
     /// <summary>The causal time at which all nodes cut their logs. Null until they are ready.</summary>
@@ -74,24 +88,32 @@ internal sealed record BackupRequest(string Id, long AskedMs, bool IsScheduled)
     public long? CutMs { get; init; }
 }
 
-/// <summary>What became of one node's part of a backup.</summary>
-/// <param name="Bytes">Of its segments.</param>
-/// <param name="SentBytes">Those that no earlier backup had.</param>
-/// <param name="Problem">Why the backup has nothing of the node; empty when it has its part, read back and verified.</param>
+/// <summary>The progress or result of one node's part of a backup.</summary>
+/// <param name="Bytes">The total size of the node's segments.</param>
+/// <param name="SentBytes">The bytes that had to be uploaded, because the destination did not have them yet.</param>
+/// <param name="Problem">
+/// Why the backup has no data from the node, or empty if its snapshot was uploaded and verified.
+/// </param>
 internal sealed record NodeOutcome(string Folder, ushort Id, string Address, long Bytes, long SentBytes, string Problem)
 {
-    /// <summary>A segment was damaged on the node itself; no copy of its shard is whole then. Empty when none was.</summary>
+    /// <summary>
+    /// Describes a segment that was corrupt on the node's own disk, or is empty. None of that shard's replicas counts
+    /// as in sync.
+    /// </summary>
     public string Damage { get; init => field = value ?? ""; } = "";
 
-    /// <summary>This is not the node's last word. It never stands in a manifest.</summary>
+    /// <summary>
+    /// Whether this is a progress report instead of the final outcome. It is never set in a manifest.
+    /// </summary>
     public bool IsUnderWay { get; init; }
 
-    /// <summary>While it is under way: how far it is, and when it said so.</summary>
+    /// <summary>In a progress report, the number of bytes completed so far.</summary>
     public long DoneBytes { get; init; }
 
+    /// <summary>In a progress report, the time of the report, which serves as a heartbeat.</summary>
     public long ToldMs { get; init; }
 
-    /// <summary>While it is under way: the earliest causal time at which the node can cut its logs.</summary>
+    /// <summary>In a progress report, the earliest causal time at which the node can cut its logs.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long? EarliestCutMs { get; init; }
 
@@ -99,8 +121,8 @@ internal sealed record NodeOutcome(string Folder, ushort Id, string Address, lon
         new(BackupFolder.NameOf(node), node.Id, new HostAndPort(node.Host, node.RespPort).ToString(), 0, 0, problem);
 }
 
-/// <summary>A backup that has ended, well or not.</summary>
-/// <param name="Nodes">Every member, also those of which it has nothing.</param>
+/// <summary>The record of a finished backup, whether complete or not.</summary>
+/// <param name="Nodes">The outcomes of all members, including those that contributed no data.</param>
 /// <param name="Uncovered">Partitions that may lack acknowledged writes.</param>
 internal sealed record Manifest(string Id, long AskedMs, long EndedMs, bool IsScheduled, IReadOnlyList<NodeOutcome> Nodes, IReadOnlyList<int> Uncovered)
 {
@@ -110,19 +132,19 @@ internal sealed record Manifest(string Id, long AskedMs, long EndedMs, bool IsSc
 
     internal bool IsComplete => Uncovered.Count == 0;
 
-    /// <summary>Of one that is not complete.</summary>
+    /// <summary>Explains why the backup is incomplete.</summary>
     internal string Why => string.Join("; ", Nodes.Where(static node => (node.Problem + node.Damage).Length > 0)
         .Select(static node => $"node {node.Id}: {node.Problem}{node.Damage}").DefaultIfEmpty(
             "their replicas were catching up or moving"));
 }
 
-/// <summary>What reading all of a backup again has found.</summary>
+/// <summary>The result of reading back and verifying an entire backup.</summary>
 internal sealed record Verification(string Id, long BegunMs, long Bytes, IReadOnlyList<string> Problems);
 
-/// <summary>What the operator has asked for.</summary>
-/// <param name="EveryMs">Between scheduled backups; 0: there are none.</param>
-/// <param name="KeepMs">How long backups and moments are kept; 0: for ever.</param>
-/// <param name="Archives">The logs are archived continuously.</param>
+/// <summary>The backup configuration that the operator has set.</summary>
+/// <param name="EveryMs">The interval between scheduled backups, or 0 for no schedule.</param>
+/// <param name="KeepMs">How long backups and archived points in time are retained, or 0 to keep them forever.</param>
+/// <param name="Archives">Whether the logs are archived continuously.</param>
 internal sealed record BackupPolicy(long EveryMs, long KeepMs, bool Archives)
 {
     internal static BackupPolicy None { get; } = new(0, 0, false);

@@ -4,8 +4,9 @@ using Torc.Server.Services.Backups.Destinations;
 namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>
-/// Reads the continuous archive. A node's log at a point in time is its last base before that time and the increments
-/// since, cut where their marks say. An instance reads each node's index once. One task at a time.
+/// Reads the continuous archive for a point-in-time restore. A node's log at a given time consists of its last base
+/// snapshot before that time and the increments since, truncated at the offset that their time marks give. An instance
+/// reads each node's index only once. Not thread-safe.
 /// </summary>
 /// <param name="onRead">Called with the node's folder, the number of increments read, and their total.</param>
 internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, int>? onRead = null)
@@ -15,17 +16,26 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
     private const string OnlyLostNodes =
         "all survivors of a failover. Only nodes that were declared lost have archived this point in time";
 
-    /// <summary>Without their marks. The search for the latest complete point needs them several times.</summary>
+    /// <summary>
+    /// A cache of increments, without their time marks. The search for the latest complete restore point needs them
+    /// several times.
+    /// </summary>
     private readonly Dictionary<(string Node, ArchiveFile File), ArchiveRange> _increments = [];
     private (string Node, ArchiveIndex Index)[]? _indexes;
 
-    /// <summary>What each node's archive has, by the node's folder, oldest first. Between two periods is a gap.</summary>
+    /// <summary>
+    /// Returns the restorable periods of each node, oldest first and keyed by the node's folder. Consecutive periods
+    /// are separated by a gap.
+    /// </summary>
     internal async Task<SortedDictionary<string, List<Period>>> Periods() => new(
         (await Indexes()).Where(static node => node.Index.Periods.Any())
             .ToDictionary(static node => node.Node, static node => node.Index.Periods.ToList()),
         StringComparer.Ordinal);
 
-    /// <summary>Every write that was acknowledged before a moment, and none that was sent after it, as far as the nodes' clocks agree.</summary>
+    /// <summary>
+    /// Returns the restore point for a time. To within clock skew, it contains every write that was acknowledged before
+    /// that time, and none that was sent after it.
+    /// </summary>
     internal async Task<RestorePoint> At(long wallMs)
     {
         (List<NodeSnapshot> nodes, Dictionary<string, string> problems) = ([], []);
@@ -103,7 +113,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         if (!index.Periods.Any(period => period.FromMs < wallMs && wallMs <= period.ToMs))
             return null;
 
-        // If a base is lost, the increments still lead here from an earlier one.
+        // If a base is missing, an earlier base and its increments still reach this time.
         foreach (long baseMs in index.Bases.Where(ms => ms < wallMs).Reverse())
         {
             if (await folder.Find<NodeSnapshot>(new ArchiveFile(baseMs, baseMs).PathIn(node)) is { } start)
@@ -157,7 +167,10 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         return null;
     }
 
-    /// <summary>An increment in which nothing happened is replaced by a longer one while the node stays idle.</summary>
+    /// <summary>
+    /// Reads an increment or its replacement, because an idle node keeps replacing its last, empty increment with a
+    /// longer one.
+    /// </summary>
     private async Task<ArchiveRange> Read(string node, ArchiveFile file)
     {
         const int triesMax = 20;
@@ -186,7 +199,10 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
             _last = stretch.Log with { EndOffset = Math.Max(_startOffset, TimeMarks.OffsetAt(stretch.Marks, wallMs) ?? stretch.Log.EndOffset) };
         }
 
-        /// <summary>A segment that the base lacks although it is older was compacted by then.</summary>
+        /// <summary>
+        /// Assembles the log up to the restore point. It omits segments that predate the base but are not in it,
+        /// because they had been compacted by then.
+        /// </summary>
         internal ShardSnapshot Cut(int segmentBytes)
         {
             IEnumerable<StoredSegment> segments = _segments.GroupBy(static segment => segment.Sequence)
@@ -194,9 +210,14 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
                 .Select(parts => parts.First() with
                 {
                     Bytes = (int)Math.Clamp(_last.EndOffset - (parts.Key * segmentBytes), 0, parts.Max(static part => part.Bytes)),
-                    Pieces = [.. parts.SelectMany(static part => part.Pieces).Distinct().OrderBy(static piece => piece.Offset).ThenByDescending(static piece => piece.Bytes)],
+                    Pieces = [.. parts.SelectMany(static part => part.Pieces).Distinct()
+                        .OrderBy(static piece => piece.Offset).ThenByDescending(static piece => piece.Bytes)],
                 });
-            return _last with { Segments = [.. segments.Where(static segment => segment.Bytes > SegmentHeaderBytes).OrderBy(static segment => segment.Sequence)] };
+            return _last with
+            {
+                Segments = [.. segments.Where(static segment => segment.Bytes > SegmentHeaderBytes)
+                    .OrderBy(static segment => segment.Sequence)]
+            };
         }
     }
 }

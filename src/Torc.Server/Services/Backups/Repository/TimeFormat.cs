@@ -2,21 +2,24 @@ using System.Globalization;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>Moments and durations as people read and write them.</summary>
+/// <summary>Formats and parses human-readable times and durations.</summary>
 internal static class TimeFormat
 {
     internal const string DurationForm = "a number followed by s, m (minutes), h or d, such as 6h";
     private const long DurationMsMax = 36_500 * 86_400_000L;
     private static readonly (char Letter, long Ms)[] Units = [('d', 86_400_000), ('h', 3_600_000), ('m', 60_000), ('s', 1_000)];
 
-    /// <summary>The id of a backup that is asked for then. Ids are in the order of their times.</summary>
+    /// <summary>Returns the ID of a backup that is requested at this time. IDs sort chronologically.</summary>
     internal static string Id(long wallMs) => Format(wallMs, "yyyyMMdd'T'HHmmss.fff'Z'");
 
     internal static string Moment(long wallMs) => Format(wallMs, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
 
     internal static string Duration(long ms) => Units.Where(unit => ms % unit.Ms == 0).Select(unit => $"{ms / unit.Ms}{unit.Letter}").FirstOrDefault($"{ms}ms");
 
-    /// <summary>Not with a capital M: who keeps backups for 6M means months, and would lose them at once.</summary>
+    /// <summary>
+    /// Parses a duration such as 6h. A capital M is rejected, because a user who sets the retention to 6M means months,
+    /// and would lose the backups after six minutes.
+    /// </summary>
     internal static bool TryReadDuration(string text, out long ms)
     {
         long unitMs = text is [] or [.., 'M'] ? 0 : Array.Find(Units, unit => unit.Letter == char.ToLowerInvariant(text[^1])).Ms;

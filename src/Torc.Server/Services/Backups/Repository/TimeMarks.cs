@@ -1,13 +1,17 @@
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>Where a log ended before the first turn that appended in a millisecond of causal time.</summary>
+/// <summary>
+/// The end offset of a log just before its first append in a given millisecond of causal (Lamport) time.
+/// </summary>
 internal readonly record struct TimeMark(long TimeMs, long Offset);
 
 /// <summary>
-/// The index from time to log offset. Both numbers of each mark are written as the difference to the mark before, the first to zero:
+/// The index from time to log offset. Both numbers of a mark are delta-encoded against the previous mark, starting from
+/// zero:
 /// <code>| ms, LEB128 | offset, LEB128 | …</code>
-/// A turn's inputs have all come before its clock is read, and its replies leave afterwards. So the log up to the first mark at or after a moment has every write
-/// that was acknowledged before the moment, and none that was sent after it.
+/// A shard reads the clock after a batch of requests has arrived, and before it sends their replies. The log up to the
+/// first mark at or after a time therefore contains every write that was acknowledged before that time, and none that
+/// was sent after it.
 /// </summary>
 internal static class TimeMarks
 {
@@ -25,7 +29,7 @@ internal static class TimeMarks
         return bytes.ToArray();
     }
 
-    /// <summary>Where the log ended at a moment; null when it did not grow afterwards.</summary>
+    /// <summary>Returns the log's end offset at a time, or null if the log did not grow after that time.</summary>
     internal static long? OffsetAt(byte[] marks, long timeMs)
     {
         using var reader = new BinaryReader(new MemoryStream(marks));

@@ -3,21 +3,24 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>What the place has of one segment.</summary>
-/// <param name="Pieces">One after the other, from the segment's start.</param>
+/// <summary>The pieces (uploaded byte ranges) of one log segment that the destination has.</summary>
+/// <param name="Pieces">Contiguous pieces, beginning at the start of the segment.</param>
 internal sealed record LedgerEntry(int Shard, long Sequence, List<SegmentChunk> Pieces)
 {
-    /// <summary>So many of its bytes were read back, and found right.</summary>
+    /// <summary>The number of bytes that were read back and verified.</summary>
     public int VerifiedBytes { get; set; }
 
     public long VerifiedMs { get; set; }
 
-    /// <summary>In this run the pieces were compared with the file: a log may have been cut, or made anew.</summary>
+    /// <summary>
+    /// Whether the pieces have been compared with the segment file since the node started. That is necessary because
+    /// the log may have been truncated or recreated.
+    /// </summary>
     internal bool IsOfThisLog { get; set; }
 
     internal int SentBytes => Pieces.Count == 0 ? 0 : Pieces[^1].End;
 
-    /// <summary>Forgets a piece and all behind it; none for -1.</summary>
+    /// <summary>Forgets the piece at an index and all later pieces. It does nothing for -1.</summary>
     internal void CutAt(int index)
     {
         if (index < 0)
@@ -27,7 +30,10 @@ internal sealed record LedgerEntry(int Shard, long Sequence, List<SegmentChunk> 
     }
 }
 
-/// <summary>What a node has sent, so that it sends nothing twice, also after a restart. It is only a saving: a file that is missing, damaged or behind does no harm.</summary>
+/// <summary>
+/// Records which data a node has uploaded, so that nothing is uploaded twice, even after a restart. It is only an
+/// optimization, so a missing, damaged or stale ledger file is harmless.
+/// </summary>
 internal sealed class UploadLedger
 {
     private readonly string _path;
@@ -43,7 +49,7 @@ internal sealed class UploadLedger
         }
         catch (Exception error) when (error is BackupException or IOException or UnauthorizedAccessException)
         {
-            // Everything is sent again.
+            // Start with an empty ledger, and upload everything again.
         }
     }
 
@@ -63,7 +69,7 @@ internal sealed class UploadLedger
             entry.CutAt(entry.Pieces.FindIndex(missing.Contains));
     }
 
-    /// <summary>Forgets the segments that a log has no more.</summary>
+    /// <summary>Forgets the segments that are no longer in a log.</summary>
     internal void Compare(LogState log)
     {
         HashSet<long> there = [.. log.Segments.Select(static segment => segment.Sequence)];
@@ -87,7 +93,7 @@ internal sealed class UploadLedger
         }
         catch (Exception error) when (error is SettingException or IOException or UnauthorizedAccessException)
         {
-            // The disk is full. The file stays as it was.
+            // The disk is probably full. The previous ledger file remains valid.
         }
     }
 }

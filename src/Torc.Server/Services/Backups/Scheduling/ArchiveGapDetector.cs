@@ -5,7 +5,10 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups.Scheduling;
 
-/// <summary>Finds members that archive nothing to this place. One that has no place, or another, knows of no archive and cannot tell that itself.</summary>
+/// <summary>
+/// Finds members that archive nothing to this destination. A node with no destination or a different one does not know
+/// that archiving is enabled, so it cannot report the problem itself.
+/// </summary>
 internal sealed class ArchiveGapDetector
 {
     internal const int PollsPerLook = 30;
@@ -14,10 +17,13 @@ internal sealed class ArchiveGapDetector
     private string[] _suspects = [];
     private int _polls;
 
-    /// <summary>Empty when there is none. Read from anywhere.</summary>
+    /// <summary>A description of the problem, or empty. Any thread may read it.</summary>
     internal string Problem => _problem;
 
-    /// <summary>After each poll that the place has answered. A living member is named when two looks in a row have not found its folder.</summary>
+    /// <summary>
+    /// Called after each successful poll of the destination. A live member is reported when its folder is missing in
+    /// two consecutive checks.
+    /// </summary>
     internal async Task Step(BackupFolder folder, BackupPolicy policy, ClusterView view)
     {
         if (!policy.Archives)

@@ -7,16 +7,21 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Services.Backups.Scheduling;
 
 /// <summary>
-/// Says when a backup has ended, and what it is worth. A member's part is waited for while the member tells of it. One that is silent is given up: at once
-/// when it is down and the others suffice, otherwise after a while, because a node that this one does not reach may well reach the place.
+/// Decides when a backup has finished, and whether it is complete. It waits for a member's snapshot as long as the
+/// member reports progress. It gives up on a silent member immediately if that member is down and the others cover all
+/// partitions. Otherwise it waits for a timeout, because a node that is unreachable from here may still reach the
+/// destination.
 /// </summary>
 internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
 {
     private const long DownMs = 5_000, NeverHeardMs = 10_000, SilentMs = 90_000, BusyMs = 60_000;
 
-    /// <summary>A member that only seems down, because it is cut off, sees the request within this time.</summary>
+    /// <summary>
+    /// A member that only seems down because of a network partition sees the request within this time.
+    /// </summary>
     private const long CutOffMs = 2_000;
 
+    /// <summary>By node folder: what the node said in its last report, and how long that has been unchanged.</summary>
     private readonly Dictionary<string, (NodeOutcome? Said, long SilentMs)> _heard = [];
     private readonly Dictionary<string, NodeSnapshot> _parts = [];
     private long _waitedMs;
@@ -24,15 +29,19 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
     internal BackupRequest Order => order;
 
     /// <summary>
-    /// The earliest causal time at which all members can cut their logs, as of the last <see cref="Look"/>. Null while
-    /// a member that is not ready is still worth waiting for.
+    /// Returns the earliest causal (Lamport) time at which all members can cut their logs, as of the last
+    /// <see cref="Look"/>. Returns null while a member that is not ready is still worth waiting for.
     /// </summary>
     internal long? ChooseCutMs(ClusterView view) => view.Map!.Nodes.Any(member => DelaysCut(member, view))
         ? null
         : _heard.Values.Max(static heard => heard.Said?.EarliestCutMs);
 
-    /// <summary>Null: not yet.</summary>
-    /// <param name="passedMs">Since the last call, not counting time in which the place did not answer.</param>
+    /// <summary>
+    /// Reads the members' reports. Returns the manifest if the backup has finished, and otherwise null.
+    /// </summary>
+    /// <param name="passedMs">
+    /// The time since the last call, excluding any time in which the destination was unavailable.
+    /// </param>
     internal async Task<Manifest?> Look(ClusterView view, long passedMs, long nowMs)
     {
         ClusterMap map = view.Map!;
@@ -42,8 +51,11 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
         if (map.Nodes.Any(member => !IsOver(member, view, isCovered: true)))
             return null;
 
-        // A node that has left since still gave its part.
-        NodeOutcome[] outcomes = [.. map.Nodes.Select(member => Outcome(member, view)).UnionBy(_heard.Values.Select(static heard => heard.Said).OfType<NodeOutcome>().Where(said => _parts.ContainsKey(said.Folder)), static outcome => outcome.Folder)];
+        // Include nodes that uploaded a snapshot and have since left the cluster.
+        NodeOutcome[] outcomes = [.. map.Nodes.Select(member => Outcome(member, view)).UnionBy(
+            _heard.Values.Select(static heard => heard.Said).OfType<NodeOutcome>()
+            .Where(said => _parts.ContainsKey(said.Folder)),
+            static outcome => outcome.Folder)];
         List<NodeSnapshot> parts = Coverage.WithoutLostNodes([.. _parts.Values]);
         HashSet<string> lost = [.. _parts.Keys.Except(parts.Select(static part => part.Folder))];
         outcomes = Array.FindAll(outcomes, outcome => !lost.Contains(outcome.Folder));
@@ -79,7 +91,7 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
         }
         catch (CorruptFileException)
         {
-            said = before; // It may be being replaced. If it stays so, the node is silent.
+            said = before; // A write may be in progress. If the file stays corrupt, the node times out.
         }
         _heard[node] = (said, said == before ? silentMs + passedMs : 0);
     }
@@ -88,7 +100,7 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest order)
     {
         (NodeOutcome? said, long silentMs) = _heard[BackupFolder.NameOf(member)];
 
-        // An unreachable data center that is uploading may have declared this one lost, which only its parts show.
+        // An unreachable data center that is uploading may have declared this one lost, which only its snapshots show.
         bool mayHaveFailedOver = said is not null && view.Map!.Level >= ClusterLevel.Failovers
             && view.Map.DataCentreOf(member.Id) != view.Map.DataCentreOf(view.Self);
         long patienceMs = !view.IsAlive(member.Id) ? (isCovered && !mayHaveFailedOver ? 0 : DownMs)

@@ -4,21 +4,24 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Services.Backups.Scheduling;
 
 /// <summary>
-/// What one node does for the whole cluster: it orders scheduled backups, ends those that are over, and removes old ones. Every node is a steward, and each
-/// waits the longer the more living members stand before it. So nobody is elected, and when two do the same no harm is done.
+/// Does the cluster-wide backup work: it requests scheduled backups, writes the manifests of finished backups, and
+/// removes expired ones. Every node runs a scheduler, which delays its actions in proportion to the number of live
+/// members with a lower ID. No election is needed, because duplicate actions are harmless.
 /// </summary>
 internal sealed class BackupScheduler(BackupCatalogReader catalogue, Action<Manifest> ended)
 {
-    /// <summary>For each living member before this one.</summary>
+    /// <summary>The delay, in polls, for each live member with a lower ID.</summary>
     private const int PollsBehind = 5;
 
     private BackupEvaluator? _judge;
     private int _duePolls, _expiredPolls, _pollsSinceLook;
 
-    /// <summary>How many living members have a lower id.</summary>
+    /// <summary>Returns the number of live members with a lower ID.</summary>
     internal static int RankIn(ClusterView view) => view.Map!.Nodes.Count(member => member.Id < view.Self && view.IsAlive(member.Id));
 
-    /// <summary>After each poll that the place has answered.</summary>
+    /// <summary>
+    /// Evaluates the backup in progress, or requests one that is due. Called after each successful poll.
+    /// </summary>
     internal async Task Step(BackupCatalog known, ClusterView view, int pollMs, long nowMs)
     {
         int patience = PollsBehind * RankIn(view);
@@ -33,7 +36,10 @@ internal sealed class BackupScheduler(BackupCatalogReader catalogue, Action<Mani
             await catalogue.Order(known, nowMs, isScheduled: true);
     }
 
-    /// <summary>Apart from <see cref="Step"/>, which has to write: this is what makes room in a place that is full.</summary>
+    /// <summary>
+    /// Removes expired backups. It is separate from <see cref="Step"/>, so that it can free space when a full
+    /// destination makes that method's writes fail.
+    /// </summary>
     internal async Task RemoveExpired(BackupCatalog known, ClusterView view, long nowMs)
     {
         _expiredPolls = view.ClockIsTrusted && known.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;

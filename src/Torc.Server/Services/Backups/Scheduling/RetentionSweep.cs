@@ -4,26 +4,27 @@ using Torc.Server.Services.Backups.Uploads;
 namespace Torc.Server.Services.Backups.Scheduling;
 
 /// <summary>
-/// Removes from one node's folder the files that no backup and no point in time needs, and stores the archive's index.
-/// Files that name pieces are removed before the pieces, so a crash leaves only more than is needed. A piece is removed
-/// only after every snapshot that is kept has been read. Names start with a time, so listings stop at the oldest base.
+/// Deletes from one node's folder the files that no backup and no retained point in time needs, and stores the
+/// archive's index. Metadata files are deleted before the pieces (data files) that they refer to, so a crash only
+/// leaves extra files. A piece is deleted only after every retained snapshot has been checked for references. File
+/// names start with a time, so listings can stop at the archive's oldest base snapshot.
 /// </summary>
 /// <param name="between">Called between requests, so that the archive does not wait for the sweep.</param>
 internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task> between)
 {
     private readonly BackupFolder _folder = folder with { BeforePage = between };
 
-    /// <param name="oldestMs">No point in time up to this one is needed.</param>
-    /// <param name="isArchiving">The node's archive goes on from its last base.</param>
-    /// <param name="inUse">Pieces that the node may name later.</param>
-    /// <param name="sparedFromMs">Pieces with a label from this one on stay.</param>
+    /// <param name="oldestMs">Points in time up to and including this one have expired.</param>
+    /// <param name="isArchiving">Whether the node is still archiving, and therefore needs its last base.</param>
+    /// <param name="inUse">Pieces that the node's future snapshots may refer to.</param>
+    /// <param name="sparedFromMs">Pieces whose name starts with this time or a later one are kept.</param>
     internal async Task Run(long oldestMs, bool isArchiving, IEnumerable<SegmentChunk> inUse, long sparedFromMs)
     {
         HashSet<string> used = [.. inUse.Select(static piece => piece.Name)];
         List<string> parts = await SweepBackups();
         List<long> bases = await SweepArchive(oldestMs, isArchiving);
 
-        // The pieces that the increments after a base name are in that base, or were uploaded since.
+        // An increment refers only to pieces that are in the preceding base, or were uploaded after it.
         sparedFromMs = Math.Min(sparedFromMs, bases.FirstOrDefault(long.MaxValue));
         string end = ArchiveFile.Digits(sparedFromMs);
         HashSet<string> unused = await _folder.Files(BackupFolder.PiecesOf(node)).Select(static piece => piece.Name)
@@ -34,7 +35,8 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
             if (unused.Count == 0)
                 return;
 
-            // The index may name a base that was lost. A listed part that cannot be read may still be needed.
+            // The index may list a base that was lost. But an unreadable snapshot of a backup fails the sweep, because
+            // its pieces may still be needed.
             IEnumerable<StoredSegment> segments = parts.Contains(snapshot)
                 ? (await _folder.Read<NodeSnapshot>(snapshot)).Segments
                 : (await _folder.Find<NodeSnapshot>(snapshot))?.Segments ?? [];
@@ -47,7 +49,7 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
     /// <summary>Returns the node's snapshots that belong to a backup.</summary>
     private async Task<List<string>> SweepBackups()
     {
-        // A manifest is written before its order is removed, so every backup is in at least one of the two listings.
+        // A manifest is written before its request is deleted, so every backup is in at least one of the two listings.
         HashSet<string> backups =
             [.. await _folder.Ids(BackupFolder.Orders), .. await _folder.Ids(BackupFolder.Backups)];
         string outcomes = BackupFolder.OutcomesOf(node);
@@ -80,7 +82,10 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
         return index.Bases;
     }
 
-    /// <summary>The index may name a base that was lost, and a restore then starts from an earlier one.</summary>
+    /// <summary>
+    /// Returns the oldest base to keep. It skips indexed bases that were lost, because a restore then starts from an
+    /// earlier one.
+    /// </summary>
     private async Task<long> OldestNeededBase(List<long> bases, long oldestMs)
     {
         foreach (long ms in bases.Skip(1).Where(ms => ms <= oldestMs).Reverse())
@@ -91,11 +96,15 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
         return bases[0];
     }
 
-    /// <summary>A listing may be out of date, and a removed snapshot is gone for good.</summary>
+    /// <summary>
+    /// Checks directly whether a file exists, because a listing may be stale and deleting a snapshot is irreversible.
+    /// </summary>
     private Task<bool> Has(string name, string id) =>
         _folder.Place.Read(_folder.PathOf(BackupFolder.FileOf(name, id)), Stream.Null, _folder.Cancelled);
 
-    /// <summary>With parallel requests, because not every S3-compatible server has bulk deletes.</summary>
+    /// <summary>
+    /// Deletes files with parallel requests, because not every S3-compatible server has bulk deletes.
+    /// </summary>
     private async Task Remove(IAsyncEnumerable<string> names)
     {
         await foreach (string[] batch in names.Chunk(BackupFolder.ParallelRequestsMax))

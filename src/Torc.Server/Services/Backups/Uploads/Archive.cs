@@ -8,10 +8,11 @@ using Torc.Storage;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// One unbroken run of a node's archive: it follows the logs from where a snapshot found them, and sends what they gain as stretches.
-/// A stretch that could not be sent is tried again as it was, so that nothing is missing between two. One task at a time.
+/// One gapless run of a node's continuous archive. It tails the shards' logs from a base snapshot, and uploads the
+/// appended data as increments. A failed increment is retried with the same bounds, so that no data is skipped. Not
+/// thread-safe.
 /// </summary>
-/// <param name="start">The logs when their marks began.</param>
+/// <param name="start">The state of the logs at the initial snapshot, when the recording of time marks began.</param>
 /// <param name="startMs">The time of that snapshot.</param>
 internal sealed class Archive(
     string node, NodeLogs logs, SegmentUploader sender, TurnMarks[] marks, LogState[] start, long startMs)
@@ -22,18 +23,21 @@ internal sealed class Archive(
     private bool _wasCausal;
     private long _toMs, _sentMicros = HostClock.MonotonicMicros;
 
-    /// <summary>The end of the last stretch that the place has.</summary>
+    /// <summary>The end time of the last uploaded increment.</summary>
     internal long SentMs { get; private set; } = startMs;
 
-    /// <summary>The time of the last base; 0 before the first, without which the stretches are of no use.</summary>
+    /// <summary>
+    /// The time of the latest base snapshot. It is 0 until the first base is uploaded, and the increments cannot be
+    /// restored until then.
+    /// </summary>
     internal long BaseMs { get; set; }
 
     internal long QuietMs => (HostClock.MonotonicMicros - _sentMicros) / 1_000;
 
-    /// <summary>Turns were not marked: this run is over.</summary>
+    /// <summary>Whether time marks were dropped because their buffer was full, which ends this run.</summary>
     internal bool IsOverrun { get; private set; }
 
-    /// <summary>Sends everything up to now.</summary>
+    /// <summary>Uploads all log data up to the current time.</summary>
     internal async Task CatchUp(BackupFolder folder)
     {
         if (_toMs > SentMs)
@@ -42,7 +46,10 @@ internal sealed class Archive(
         await Send(folder);
     }
 
-    /// <summary>The clock, once it has passed all times so far: files are named by them.</summary>
+    /// <summary>
+    /// Waits until the clock has passed every time used so far, and returns its value. The times must increase, because
+    /// they become file names.
+    /// </summary>
     internal static async Task<long> NextMs(SegmentUploader sender, CausalClock clock, CancellationToken cancelled)
     {
         const int waitMsMax = 1_000;
@@ -68,9 +75,12 @@ internal sealed class Archive(
         foreach (Look look in _looks)
             shards.Add(await Send(folder, look));
         ArchivedMap[] maps = [.. _looks[0].Maps.Select(static taken => new ArchivedMap(taken.AtMs, NodeLogs.Encode(taken.Map)))];
-        bool isIdle = maps.Length == 0 && _looks.Zip(_sent).All(static both => both.First.Log.EndOffset == both.Second.EndOffset && both.First.Log.Whole.SequenceEqual(both.Second.Whole));
+        bool isIdle = maps.Length == 0 && _looks.Zip(_sent).All(static both =>
+            both.First.Log.EndOffset == both.Second.EndOffset
+            && both.First.Log.Whole.SequenceEqual(both.Second.Whole));
 
-        // A node that stays idle makes its last stretch longer. The shorter one goes a step later, so that no listing misses both.
+        // An idle node replaces its last increment with a longer one. The shorter file is deleted one step later, so
+        // that a concurrent listing cannot miss both.
         bool isCausal = _looks.TrueForAll(static look => look.IsCausal);
         ArchiveFile? shorter = isIdle && isCausal == _wasCausal ? _idle : null;
         var file = new ArchiveFile(shorter?.FromMs ?? SentMs, _toMs);
@@ -108,7 +118,7 @@ internal sealed class Archive(
             long end = state.EndOffset;
             taken = marks[index].Take(_toMs, ref end);
             IsOverrun |= marks[index].IsOverrun;
-            // After the clock has gone back, turns get no marks until it has passed the last one again.
+            // After the clock has gone backward, no marks are recorded until it passes the last mark again.
             isCausal = state.IsCausalSince(_sent[index]) && marks[index].LastMs <= logs.Clock.Read();
             return state with { EndOffset = end };
         }, cancelled);
@@ -116,10 +126,10 @@ internal sealed class Archive(
         return new Look(log, TimeMarks.Encode(taken.Marks), taken.Maps, isCausal);
     }
 
-    /// <summary>One shard's part of the stretch under way.</summary>
+    /// <summary>One shard's part of the increment that is being uploaded.</summary>
     private sealed record Look(LogState Log, byte[] Marks, List<(long AtMs, ClusterMap Map)> Maps, bool IsCausal)
     {
-        /// <summary>Those that are sent.</summary>
+        /// <summary>The segments that have been uploaded so far.</summary>
         internal List<StoredSegment> Segments { get; } = [];
     }
 }

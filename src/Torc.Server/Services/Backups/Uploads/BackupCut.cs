@@ -4,12 +4,16 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Server.Services.Backups.Uploads;
 
-/// <summary>A node's logs with exactly the turns before a causal time, which is null if the clock was wrong.</summary>
+/// <summary>
+/// A node's logs, truncated to exactly the writes before the causal time <c>CutMs</c>. That time is null if the cut is
+/// not known to be causal, for example because a clock was wrong.
+/// </summary>
 internal sealed record CutLogs(LogState[] States, long? CutMs);
 
 /// <summary>
-/// Cuts a node's logs for one backup at the same causal time as the other nodes. The node lists its segments, marks its
-/// turns from then on, and reports that it is ready. When all nodes are, the scheduler adds the time to the request.
+/// Cuts a node's logs for one backup at the same causal (Lamport) time as the other nodes. The node lists its segments,
+/// starts to record time marks for its turns (batches of requests), and reports that it is ready. When all nodes are
+/// ready, the scheduler adds the time of the cut to the backup request.
 /// </summary>
 /// <remarks>
 /// The time cannot be chosen in advance: a node may see the request late, and it cannot cut its logs in the past,
@@ -27,14 +31,19 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
 
     internal string BackupId => backupId;
 
-    /// <summary>By shard. The caller starts them when it lists the segments, and stops them.</summary>
+    /// <summary>
+    /// The time marks of each shard. The caller starts recording when it lists the segments, and stops afterward.
+    /// </summary>
     internal TurnMarks[] Marks { get; } = new TurnMarks[logs.Count];
 
     /// <summary>See <see cref="NodeOutcome.EarliestCutMs"/>. Any thread may read it.</summary>
     internal long? EarliestMs => Volatile.Read(ref _earliestMs) is > 0 and long ms ? ms : null;
 
-    /// <summary>A repeated upload keeps the cut of the first attempt, as long as its segments still exist.</summary>
-    /// <param name="start">The logs when the marks began. The caller holds all segments from then on.</param>
+    /// <summary>
+    /// Waits for the agreed time, and cuts the logs there. A retried upload reuses the first attempt's cut, as long as
+    /// its segments still exist.
+    /// </summary>
+    /// <param name="start">The logs when recording began. The caller retains all segments from then on.</param>
     /// <param name="whileWaiting">Keeps the archive going.</param>
     internal async Task<CutLogs> Take(BackupFolder folder, LogState[] start, Func<Task> whileWaiting)
     {

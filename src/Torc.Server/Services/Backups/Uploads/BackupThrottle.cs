@@ -3,24 +3,30 @@ using Torc.Server.Platform.Runtime;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// How fast a node writes to the place and reads from it, all its tasks together. Moving a megabyte and its checksum takes three or four milliseconds of a processor,
-/// so a busy node gives each processor some 2 % to do. Thread-safe.
+/// Limits the combined rate at which a node's tasks write to and read from the backup destination. Transferring and
+/// checksumming a megabyte takes 3 to 4 ms of CPU time, so the lower rate for a busy node costs about 2% of each CPU.
+/// Thread-safe.
 /// </summary>
-/// <param name="bytesPerSecondMax">The setting.</param>
-/// <param name="isBusy">The node has clients to serve, and no reason to hurry.</param>
+/// <param name="bytesPerSecondMax">Returns the configured rate limit.</param>
+/// <param name="isBusy">Returns whether the node is under client load and the upload is not urgent.</param>
 internal sealed class BackupThrottle(Func<long> bytesPerSecondMax, Func<bool> isBusy)
 {
     private const long BusyBytesPerSecondAndProcessor = 5 << 20;
     private const long MicrosPerSecond = 1_000_000, StepsPerSecond = 4;
 
-    /// <summary>Time that went by unused counts this far: a small wait is none.</summary>
+    /// <summary>The maximum credit for unused time, which lets small transfers proceed without waiting.</summary>
     private const long CatchUpMicros = 50_000;
 
     private readonly Lock _gate = new();
     private long _freeMicros;
 
-    /// <summary>Waits for as long as so many bytes may take. A change of the rate counts at once.</summary>
-    /// <param name="mayYield">False for what has to keep up with the log.</param>
+    /// <summary>
+    /// Waits as long as the given number of bytes takes at the current rate. A rate change takes effect during the
+    /// wait.
+    /// </summary>
+    /// <param name="mayYield">
+    /// Whether to slow down on a busy node. False for the archive, which must keep up with the log.
+    /// </param>
     internal async Task Take(long bytes, bool mayYield, CancellationToken cancelled)
     {
         while (bytes > 0)

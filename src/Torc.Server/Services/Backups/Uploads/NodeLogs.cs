@@ -11,12 +11,15 @@ using Torc.Storage;
 
 namespace Torc.Server.Services.Backups.Uploads;
 
-/// <summary>The logs of a node at work, as a backup looks at them: for a moment under each shard's lock.</summary>
+/// <summary>
+/// Gives backups access to the logs of a running node. It captures a log's state by briefly taking the shard's lock
+/// between two turns (batches of requests).
+/// </summary>
 internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segmentBytes)
 {
     private const int PollMs = 5, PollsMax = 6_000, LockWaitMs = 50;
 
-    /// <summary>An earlier run may have delivered hints until then.</summary>
+    /// <summary>Stands in for the time of the last hint delivery before the restart, which is not persisted.</summary>
     private readonly long _startedMs = HostClock.Now.WallMs;
 
     internal int Count => host.Shards.Count;
@@ -34,7 +37,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         return bytes.Written.ToArray();
     }
 
-    /// <summary>Segments that only links keep are among them.</summary>
+    /// <summary>Captures one shard's log, including compacted segments that survive only as hard links.</summary>
     /// <param name="underLock">Runs while the shard is locked, and returns the state to use.</param>
     internal async Task<LogState> Look(
         int index, Func<ShardHost, LogState, LogState>? underLock, CancellationToken cancelled)
@@ -46,8 +49,8 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     }
 
     /// <summary>
-    /// Looks at all shards at one instant and under one map. Otherwise a transaction could commit between two looks,
-    /// and be in only one of its shards' logs.
+    /// Captures all shards at one instant and under one cluster map. Otherwise a transaction could commit between two
+    /// captures, and appear in the log of only one of its shards.
     /// </summary>
     internal async Task<LogState[]> LookAtAll(
         Func<ShardHost, LogState, LogState> underLock, CancellationToken cancelled)
@@ -57,14 +60,17 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         return Array.ConvertAll(states, WithLinkedSegments);
     }
 
-    /// <summary>The files have all of it then.</summary>
+    /// <summary>Completes when the log has been written to its files up to the state's end offset.</summary>
     internal Task WhenWritten(LogState state, CancellationToken cancelled) => Until(() =>
     {
         lock (host.Shards[state.Shard].Gate)
             return host.Shards[state.Shard].Store.WrittenOffset >= state.EndOffset;
     }, "write its log", cancelled);
 
-    /// <summary>Starts the marks of a locked shard, in place of those from an earlier attempt to lock all.</summary>
+    /// <summary>
+    /// Starts recording time marks on a locked shard, and replaces the recorder from any earlier attempt to lock all
+    /// shards.
+    /// </summary>
     internal static void StartMarks(ShardHost shard, LogState state, TurnMarks[] marks)
     {
         shard.Observers.Remove(marks[shard.Index]);
@@ -81,7 +87,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         }
     }
 
-    /// <summary>The segments that have records from one offset up to the state's end, with their bytes up to there.</summary>
+    /// <summary>
+    /// Returns the segments with records between an offset and the state's end, truncated at that end.
+    /// </summary>
     internal LogExtent[] Since(long fromOffset, LogState state) =>
     [
         .. state.Segments
@@ -92,7 +100,10 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     /// <summary>The segments from which a store can open the log in this state.</summary>
     internal LogExtent[] Needed(LogState state) => [.. Since(0, state).Where(static segment => !segment.IsReplaced)];
 
-    /// <summary>Each segment with the greater of its lengths, and as needed even if it was compacted since.</summary>
+    /// <summary>
+    /// Merges two segment lists. Each segment gets the greater of its lengths, and counts as needed even if it has
+    /// since been compacted.
+    /// </summary>
     internal static LogExtent[] Union(LogExtent[] first, LogExtent[] second) =>
     [
         .. first.Concat(second).GroupBy(static segment => segment.Sequence).OrderBy(static same => same.Key)
@@ -139,7 +150,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         }
     }
 
-    /// <summary>Null while the shard goes by another map than the node.</summary>
+    /// <summary>
+    /// Captures a shard's log, or returns null if the shard has not applied the node's current cluster map.
+    /// </summary>
     private LogState? TryLook(ShardHost shard, Func<ShardHost, LogState, LogState>? underLock)
     {
         lock (shard.Gate)
@@ -147,7 +160,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             ClusterView view = host.View;
             if (view.Map is not { } map || host.Parts.Node.Shards[shard.Index].MapEpoch != map.Epoch)
                 return null;
-            int[] whole = [.. Enumerable.Range(0, map.PartitionCount).Where(partition => partition % Count == shard.Index && shard.CompletePartitions[partition] && map.IsReplica(partition, view.Self))];
+            int[] whole = [.. Enumerable.Range(0, map.PartitionCount).Where(partition =>
+                partition % Count == shard.Index && shard.CompletePartitions[partition]
+                && map.IsReplica(partition, view.Self))];
             var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), whole, map)
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
@@ -157,7 +172,10 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         }
     }
 
-    /// <summary>Two trusted clocks can each be off by the permitted skew, in opposite directions.</summary>
+    /// <summary>
+    /// Returns the time of the last hint delivery plus twice the permitted clock skew, because two clocks can be off in
+    /// opposite directions.
+    /// </summary>
     private long HintsSettledMs(int shard) =>
         Math.Max(_startedMs, host.Parts.Node.LastHintDeliveredMs(shard))
         + (2L * host.Parts.Node.Options.ClockSkewMsMax);

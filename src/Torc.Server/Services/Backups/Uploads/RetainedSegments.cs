@@ -9,13 +9,14 @@ using Torc.Storage.Disk;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// Keeps the segments that a backup or the archive has yet to send. Compaction never waits: when it removes such a segment, the file gets a hard link
-/// first and is not made a spare. Links are bounded. Beyond the bound all are given up, and <see cref="ThrowIfLost"/> says so until <see cref="Reset"/>.
-/// Thread-safe; never called on an event loop, nor under a shard's lock.
+/// Retains the log segments that a backup or the archive has yet to upload. Compaction never waits: before it removes
+/// such a segment, the file gets a hard link and is excluded from reuse. If the links exceed their size limit, all of
+/// them are dropped, and <see cref="ThrowIfLost"/> throws until <see cref="Reset"/> is called.
+/// The class is thread-safe, but must not be called on an event loop or under a shard's lock.
 /// </summary>
 /// <param name="shardPaths">The directories of the logs.</param>
-/// <param name="folder">For the links, on the same file system.</param>
-/// <param name="bytesMax">What links may take now, given what they take.</param>
+/// <param name="folder">The directory for the links, on the same file system as the logs.</param>
+/// <param name="bytesMax">Returns the size limit for the links, given their current size.</param>
 internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string folder, long segmentBytes, Func<long, long> bytesMax)
 {
     private readonly Lock _gate = new();
@@ -27,18 +28,23 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
 
     internal bool IsLost => _lostFor.Length > 0;
 
-    /// <summary>Half of the bound is taken: sending should not hold back.</summary>
+    /// <summary>
+    /// Whether the links use more than half of their limit, so that uploads should not slow down for clients.
+    /// </summary>
     internal bool IsPressing => Bytes > 0 && 2 * Bytes > bytesMax(Bytes);
 
-    /// <summary>Removes the links of an earlier run.</summary>
+    /// <summary>Deletes the links that were left before a restart.</summary>
     internal static void RemoveAll(string folder)
     {
         foreach (string links in Directory.Exists(folder) ? Directory.GetDirectories(folder) : [])
             Directory.Delete(links, recursive: true);
     }
 
-    /// <summary>From the shard's maintenance: see <see cref="IDisk.Retire"/>.</summary>
-    /// <param name="name">As on the disk.</param>
+    /// <summary>
+    /// Called by compaction before it removes a segment; see <see cref="IDisk.Retire"/>. Returns whether the file may
+    /// be reused.
+    /// </summary>
+    /// <param name="name">The segment's file name on disk.</param>
     internal bool Retire(int shard, string name, int usedBytes)
     {
         lock (_gate)
@@ -60,22 +66,26 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         }
     }
 
-    /// <summary>The archive needs the segments from this one on.</summary>
+    /// <summary>Retains the segments from this sequence number on, for the archive.</summary>
     internal void HoldFrom(int shard, long sequence) => Change(shard, log => log.From = sequence);
 
-    /// <summary>A snapshot needs these; null: all, while it finds out which.</summary>
+    /// <summary>
+    /// Retains the given segments for a snapshot. Null retains all, until the snapshot knows which it needs.
+    /// </summary>
     internal void Hold(int shard, IEnumerable<long>? sequences) => Change(shard, log => log.Snapshot = sequences?.ToHashSet());
 
     internal void Release(int shard, long sequence) => Change(shard, log => log.Snapshot?.Remove(sequence));
 
-    /// <summary>The segments that only links keep.</summary>
+    /// <summary>Returns the compacted segments that survive only as hard links.</summary>
     internal LogExtent[] Linked(int shard)
     {
         lock (_gate)
             return [.. _logs[shard].Links.Select(static link => new LogExtent(link.Key, link.Value.UsedBytes, IsReplaced: true))];
     }
 
-    /// <summary>Of a segment that is held. What is read counts only if <see cref="ThrowIfLost"/> is silent afterwards.</summary>
+    /// <summary>
+    /// Opens a retained segment. Data read from it is valid only if <see cref="ThrowIfLost"/> does not throw afterward.
+    /// </summary>
     internal (string Name, SafeFileHandle File) Open(int shard, long sequence)
     {
         lock (_gate)
@@ -87,7 +97,10 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         }
     }
 
-    /// <summary>To be called now and then: the disk may have filled, or the bound was lowered.</summary>
+    /// <summary>
+    /// Drops the links if they exceed the limit. Call it periodically, because the disk can fill up or the limit can be
+    /// lowered.
+    /// </summary>
     internal void Look()
     {
         lock (_gate)
@@ -100,7 +113,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
             throw new BackupException($"segments were removed before they were uploaded: {_lostFor}");
     }
 
-    /// <summary>Nothing is held, and nothing was lost.</summary>
+    /// <summary>Releases all segments, and clears the lost state.</summary>
     internal void Reset()
     {
         lock (_gate)
@@ -165,7 +178,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         {
             log.Links.Remove(sequence, out (string Path, int) link);
             Interlocked.Add(ref _bytes, -segmentBytes);
-            _ = Libc.DeleteAt(Libc.WorkingDirectory, link.Path, 0); // One that stays goes with the next start.
+            _ = Libc.DeleteAt(Libc.WorkingDirectory, link.Path, 0); // If this fails, the next startup deletes the link.
         }
     }
 

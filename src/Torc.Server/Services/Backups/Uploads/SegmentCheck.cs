@@ -6,18 +6,23 @@ using Torc.Storage.Inspection;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// Reads segments back from the place as a restore does, and verifies every record. It keeps the memory of one piece
-/// while it lives.
+/// Reads log segments back from the destination as a restore does, and verifies every record. It keeps a buffer for one
+/// piece (an uploaded range of a segment) until it is disposed.
 /// </summary>
 internal sealed class SegmentCheck(BackupFolder folder, KeyRing keys, BackupThrottle pace) : IDisposable
 {
     private readonly MemoryStream _piece = new();
 
-    /// <summary>Whether this node has the key that the records need. Otherwise only the checksums of the pieces are verified.</summary>
+    /// <summary>
+    /// Whether this node can decrypt the segment. If not, only the checksums of its pieces are verified.
+    /// </summary>
     internal bool CanRead(StoredSegment segment) => StoredName.Parse(segment.Name) is var name && (!name.IsEncrypted || keys.Find(name.KeyId) is not null);
 
-    /// <summary>Null: all is well. Otherwise the pieces are as they were sent, and the segment was damaged before.</summary>
-    /// <exception cref="BackupException">A piece is missing or damaged, or the place does not answer.</exception>
+    /// <summary>
+    /// Returns null if the segment is intact. Otherwise it describes damage that the segment already had when it was
+    /// uploaded.
+    /// </summary>
+    /// <exception cref="BackupException">A piece is missing or damaged, or the destination is unavailable.</exception>
     internal async Task<string?> FindDamage(string node, StoredSegment segment)
     {
         StoredName name = StoredName.Parse(segment.Name);

@@ -6,13 +6,19 @@ using Torc.Storage;
 
 namespace Torc.Server.Services.Backups.Uploads;
 
-/// <summary>Sends what the place lacks of a segment, piece by piece. One task at a time.</summary>
+/// <summary>
+/// Uploads the ranges of a log segment that the destination does not have yet, as files of up to 4 MiB called pieces.
+/// Not thread-safe.
+/// </summary>
 /// <param name="node">The node's folder.</param>
 internal sealed class SegmentUploader(string node, RetainedSegments held, UploadLedger ledger, BackupThrottle pace)
 {
     private const int PieceBytesMax = 4 << 20;
 
-    /// <summary>The archive of a quiet node sends many small pieces. A snapshot sends them again as large ones when a segment has more than this.</summary>
+    /// <summary>
+    /// The archive of a lightly loaded node uploads many small pieces. If a segment has more than this many, a snapshot
+    /// uploads them again as large pieces.
+    /// </summary>
     private const int PiecesMax = 64;
 
     private const long SaveIntervalMicros = 30_000_000;
@@ -20,16 +26,19 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
     private byte[] _buffer = [];
     private long _sentBytes, _savedMicros;
 
-    /// <summary>Since the start. Read from anywhere.</summary>
+    /// <summary>The bytes uploaded since the node started. Any thread may read it.</summary>
     internal long SentBytes => Interlocked.Read(ref _sentBytes);
 
-    /// <summary>The latest time of a snapshot or a stretch; it never goes back. New pieces have it as their label.</summary>
+    /// <summary>
+    /// The time of the latest snapshot or archive increment, which never decreases while archiving. It is the label
+    /// with which the names of new pieces start.
+    /// </summary>
     internal long LatestMs { get; set; }
 
-    /// <summary>Null: this is no name of a piece.</summary>
+    /// <summary>Parses the time at the start of a piece's name. Returns null for any other name.</summary>
     internal static long? LabelOf(string piece) => long.TryParse(piece.Split('-')[0], out long label) ? label : null;
 
-    /// <summary>For a snapshot: all pieces of the segment.</summary>
+    /// <summary>Uploads a segment for a snapshot, and returns all of its pieces.</summary>
     internal Task<StoredSegment> Send(BackupFolder folder, int shard, LogExtent segment)
     {
         LedgerEntry entry = ledger.Of(shard, segment.Sequence);
@@ -38,11 +47,11 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
         return Send(folder, entry, segment, from: 0, mayYield: true);
     }
 
-    /// <summary>For a stretch: the pieces from an offset in the segment on.</summary>
+    /// <summary>Uploads a segment for an archive increment, and returns its pieces from an offset on.</summary>
     internal Task<StoredSegment> SendTail(BackupFolder folder, int shard, LogExtent segment, long from) =>
         Send(folder, ledger.Of(shard, segment.Sequence), segment, from, mayYield: false);
 
-    /// <summary>Gives its memory back, and saves the ledger.</summary>
+    /// <summary>Releases the buffer, and saves the ledger.</summary>
     internal void Rest()
     {
         _buffer = [];
@@ -69,10 +78,14 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
                 await pace.Take(bytes, mayYield, folder.Cancelled);
             }
         }
-        return new StoredSegment(name, segment.Sequence, segment.UsedBytes, [.. entry.Pieces.Where(piece => piece.End > from && piece.Offset < segment.UsedBytes)]);
+        return new StoredSegment(name, segment.Sequence, segment.UsedBytes,
+            [.. entry.Pieces.Where(piece => piece.End > from && piece.Offset < segment.UsedBytes)]);
     }
 
-    /// <summary>A record's checksum covers its log and its place, so the last piece speaks for all.</summary>
+    /// <summary>
+    /// Drops the ledger's pieces if they do not match the segment file. Checking the last piece is enough, because each
+    /// record's checksum covers the identity of its log and its offset.
+    /// </summary>
     private async Task Compare(LedgerEntry entry, SafeFileHandle file, LogExtent segment, CancellationToken cancelled)
     {
         entry.CutAt(entry.Pieces.FindIndex(piece => piece.End > segment.UsedBytes));

@@ -7,12 +7,13 @@ using Torc.Storage;
 
 namespace Torc.Server.Services.Backups.Uploads;
 
-/// <summary>How far a snapshot is. Read from anywhere.</summary>
+/// <summary>The progress of a snapshot's upload. It is immutable, so any thread may read it.</summary>
 internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentBytes, string Damage);
 
 /// <summary>
-/// Takes snapshots of a node, and keeps its <see cref="Archive"/> going meanwhile. A snapshot is the list of each log's segments between two turns. They are held
-/// (<see cref="RetainedSegments"/>) until they are sent, so neither writes nor compaction wait. One task at a time.
+/// Takes snapshots of a node, and keeps its continuous <see cref="Archive"/> running during the upload. A snapshot is
+/// the list of each log's segments between two batches of requests. <see cref="RetainedSegments"/> keeps the segments
+/// until they are uploaded, so neither writes nor compaction have to wait. Not thread-safe.
 /// </summary>
 internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle pace, KeyRing keys, Func<int> archiveIntervalMs)
 {
@@ -24,13 +25,15 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
 
     internal SegmentUploader Sender { get; } = new(BackupFolder.NameOf(self), logs.Held, ledger, pace);
 
-    /// <summary>Null while the logs are not followed.</summary>
+    /// <summary>The running archive, or null if the node is not archiving.</summary>
     internal Archive? Archive => _archive;
 
     internal SnapshotProgress Progress => _progress;
 
-    /// <summary>Sends a stretch when one is due.</summary>
-    internal Task KeepArchiving(BackupFolder folder) => Archive is { } archive && archive.QuietMs >= archiveIntervalMs() ? archive.CatchUp(folder) : Task.CompletedTask;
+    /// <summary>Uploads an archive increment if one is due.</summary>
+    internal Task KeepArchiving(BackupFolder folder) =>
+        Archive is { } archive && archive.QuietMs >= archiveIntervalMs()
+        ? archive.CatchUp(folder) : Task.CompletedTask;
 
     internal void EndArchive()
     {
@@ -39,10 +42,17 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         logs.Held.Reset();
     }
 
-    /// <summary>Sends the pieces of a snapshot. While there is an archive, it becomes a base of that.</summary>
-    /// <param name="archives">The archive begins with it, if there is none.</param>
-    /// <param name="doubtedMs">Null: nothing is read back. Otherwise everything is that was not since then.</param>
-    /// <param name="cut">For a backup, whose logs end at another time than the base's.</param>
+    /// <summary>
+    /// Takes and uploads a snapshot. If an archive is running, the snapshot also becomes a new base from which the
+    /// archive can be replayed.
+    /// </summary>
+    /// <param name="archives">Whether to start an archive from this snapshot, if none is running.</param>
+    /// <param name="doubtedMs">
+    /// Segments that have not been verified since this time are read back. Null skips verification.
+    /// </param>
+    /// <param name="cut">
+    /// Set for a backup, whose logs are cut at a cluster-wide time instead of the base's time.
+    /// </param>
     internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? doubtedMs, BackupCut? cut = null)
     {
         _progress = new SnapshotProgress(0, 0, 0, "");
@@ -77,7 +87,10 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         }
     }
 
-    /// <summary>Asks the place before anything is held. The archive catches up first, so that its next stretch has no piece from before the snapshot.</summary>
+    /// <summary>
+    /// Checks the ledger against the destination before any segment is retained. The archive catches up first, so that
+    /// its next increment refers to no data file from before the snapshot.
+    /// </summary>
     private async Task Prepare(BackupFolder folder, bool archives)
     {
         BackupFolder yielding = folder with { BeforePage = () => KeepArchiving(folder) };
@@ -107,7 +120,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         }
     }
 
-    /// <summary>Looks at all shards under one map, and leaves all segments held.</summary>
+    /// <summary>Captures all shards under one cluster map, and leaves all segments retained.</summary>
     private async Task<(LogState[] States, long TakenMs)> Look(
         bool archives, BackupCut? cut, CancellationToken cancelled)
     {
@@ -150,7 +163,10 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         return new NodeSnapshot(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), [.. shards]);
     }
 
-    /// <summary>No copy of a shard with a damaged segment is whole: nobody knows whose the lost records were.</summary>
+    /// <summary>
+    /// Uploads and verifies one shard's log. A damaged segment marks the whole shard as damaged, because the partitions
+    /// of the lost records are unknown.
+    /// </summary>
     private async Task<SentLog> Send(BackupFolder folder, LogState state, SegmentCheck? check, long doubtedMs)
     {
         await logs.WhenWritten(state, folder.Cancelled);
@@ -176,8 +192,9 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         return new SentLog(segments.ToDictionary(static segment => segment.Sequence), isDamaged);
     }
 
-    /// <summary>What the place has spoilt is sent once more.</summary>
-    private async Task<(StoredSegment Segment, string? Damage)> Verify(BackupFolder folder, SegmentCheck check, LedgerEntry entry, LogExtent extent, StoredSegment segment)
+    /// <summary>Reads a segment back. If its files are corrupt in the destination, it uploads them once more.</summary>
+    private async Task<(StoredSegment Segment, string? Damage)> Verify(
+        BackupFolder folder, SegmentCheck check, LedgerEntry entry, LogExtent extent, StoredSegment segment)
     {
         string? damage;
         try

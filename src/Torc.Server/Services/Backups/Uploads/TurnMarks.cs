@@ -5,22 +5,23 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Services.Backups.Uploads;
 
 /// <summary>
-/// What one shard's turns leave for the archive or a backup: <see cref="TimeMarks"/>, and the maps that it took.
-/// Used under the shard's lock.
-/// Marks lie in small lists, so that no turn waits for a long one to be copied. A clock that goes back counts as one that stands.
+/// Records the <see cref="TimeMarks"/> of one shard's turns (batches of requests) and the cluster maps that the shard
+/// adopts, for the archive or a backup. Use it under the shard's lock.
+/// The marks are kept in small lists, so that no turn has to wait for a large list to be resized. A clock that goes
+/// backward is treated as stopped.
 /// </summary>
 internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
 {
     private const int ListMarks = 4_096;
 
-    /// <summary>64 MiB: over an hour of a shard that is never idle.</summary>
+    /// <summary>Limits the marks to 64 MiB, which is enough for over an hour on a shard that is never idle.</summary>
     private const int ListsMax = 1_024;
 
     private List<List<TimeMark>> _lists = [];
     private List<(long AtMs, ClusterMap Map)> _maps = [];
     private ClusterMap _map = map;
 
-    /// <summary>Nobody took the marks for too long, and some are missing.</summary>
+    /// <summary>Whether marks were dropped because they were not collected in time.</summary>
     internal bool IsOverrun { get; private set; }
 
     /// <summary>The time of the newest mark.</summary>
@@ -42,8 +43,10 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
         _lists[^1].Add(new TimeMark(timeMs, before));
     }
 
-    /// <summary>Takes what is of turns up to a millisecond that has just been read from the clock.</summary>
-    /// <param name="endOffset">Where the log ends; lowered to where those turns end.</param>
+    /// <summary>
+    /// Removes and returns the recorded maps, and the marks up to a time that the clock has already reached.
+    /// </summary>
+    /// <param name="endOffset">On entry, the end of the log. It is lowered to exclude any later turns.</param>
     internal (IEnumerable<TimeMark> Marks, List<(long AtMs, ClusterMap Map)> Maps) Take(long toMs, ref long endOffset)
     {
         var later = new List<TimeMark>();
