@@ -1,12 +1,12 @@
 namespace Torc.Storage;
 
-/// <summary>Bytes that were durable once and are not what was written.</summary>
+/// <summary>Corruption or loss of data that was once durable.</summary>
 /// <param name="File">The file's name.</param>
-/// <param name="Offset">Where in the file it begins.</param>
-/// <param name="What">What is wrong, for a person.</param>
+/// <param name="Offset">The file offset at which the damage begins.</param>
+/// <param name="What">A human-readable description.</param>
 public readonly record struct Damage(string File, long Offset, string What);
 
-/// <summary>What <see cref="ShardStore.Open"/> found.</summary>
+/// <summary>The results of log recovery in <see cref="ShardStore.Open"/>.</summary>
 public sealed class RecoveryReport
 {
     private readonly List<Damage> _damages = [];
@@ -21,16 +21,17 @@ public sealed class RecoveryReport
     public Durability? PreviousDurability { get; internal set; }
 
     /// <summary>
-    /// No acknowledged record of the previous run is missing: it stopped cleanly or ran under <see cref="Durability.Always"/>, and
-    /// nothing is damaged. Never true of a freshly made log, which cannot know what was there before.
+    /// Whether the log provably has every record that the previous run acknowledged: that run stopped cleanly or used
+    /// <see cref="Durability.Always"/>, and nothing is damaged. Always false for a new log, because it may replace a
+    /// log that was lost.
     /// </summary>
     public bool LogProvedComplete =>
         !FreshlyMade && _damages.Count == 0 && (CleanStop || PreviousDurability == Durability.Always);
 
-    /// <summary>Corruption below the durable offset. The rest is served.</summary>
+    /// <summary>The corruption found below the durable offset. Undamaged records are still served.</summary>
     public IReadOnlyList<Damage> Damages => _damages;
 
-    /// <summary>Why <see cref="ShardStore.Open"/> refused, for a person; empty when it did not.</summary>
+    /// <summary>A human-readable reason why <see cref="ShardStore.Open"/> failed, or empty if it succeeded.</summary>
     public string Refusal { get; internal set; } = "";
 
     public int Segments { get; internal set; }
@@ -38,13 +39,13 @@ public sealed class RecoveryReport
     /// <summary>Segments whose values were read because their hint file was missing, stale or damaged, or they were never sealed.</summary>
     public int SegmentsScanned { get; internal set; }
 
-    /// <summary>Keys in the directory afterwards.</summary>
+    /// <summary>The number of keys in the key directory after recovery.</summary>
     public long Records { get; internal set; }
 
-    /// <summary>Where in the log its last record ends; 0 when there is none.</summary>
+    /// <summary>The log offset after the last record, or 0 if the log is empty.</summary>
     public long EndOffset { get; internal set; }
 
-    /// <summary>Bytes of log, live or not.</summary>
+    /// <summary>The size of the log, including dead records.</summary>
     public long LogBytes { get; internal set; }
 
     /// <summary>Bytes after the last complete record above the durable offset: never acknowledged, and cut off.</summary>

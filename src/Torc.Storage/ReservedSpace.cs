@@ -32,7 +32,10 @@ public sealed class ReservedSpace
     /// <summary>Set this around a write that was admitted before. It may stall, but is not refused for space.</summary>
     public bool IsSpending { get; set; }
 
-    /// <summary>Whether more records fit beside those that space is reserved for. Stalled: ask again later.</summary>
+    /// <summary>
+    /// Checks whether more records fit in addition to the reserved space. Returns Stalled if the caller should retry
+    /// later.
+    /// </summary>
     /// <param name="bytes">Total size of the records.</param>
     /// <param name="grows">False if they only delete or shrink values, and so may use the reserve for deletes.</param>
     /// <param name="addsKeys">Whether some of them have new keys.</param>
@@ -50,7 +53,7 @@ public sealed class ReservedSpace
         return AdmitOnDisk(bytes, use);
     }
 
-    /// <summary>Reserves bytes that <see cref="Admit"/> has admitted in this turn.</summary>
+    /// <summary>Reserves bytes that <see cref="Admit"/> has admitted since the shard's lock was taken.</summary>
     public void Reserve(long bytes)
     {
         Bytes += bytes;

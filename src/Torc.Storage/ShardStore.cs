@@ -19,11 +19,15 @@ namespace Torc.Storage;
 /// The store of one shard: one log, one key directory per (keyspace, partition). Single-threaded: the caller holds the shard's lock
 /// for every member; the <c>Run</c> of flush groups, cold reads and maintenance tasks is called outside it.
 /// <para>
-/// The log is the data. A put appends a record to the active segment in memory and points the directory at it; a flush group
-/// writes what was appended. The directory holds, for each key, the address of the record that is last in the log, and
-/// compaction copies such records to the tail before it removes their segment: so "last in the log wins" is all that recovery
-/// needs. Only <see cref="Forget(in RecordKey)"/> and <see cref="DropPartition"/> take keys out; a delete is a row like
-/// any other.
+/// The log is the only copy of the data. A put appends a record to the active segment in memory and points the
+/// directory at it, and a flush group later writes the appended records to disk. For each key, the directory holds the
+/// address of its latest record. Compaction copies live records to the tail before it removes their segment, so
+/// recovery only needs the rule that the last record wins. Only <see cref="Forget(in RecordKey)"/> and
+/// <see cref="DropPartition"/> remove keys; a delete is stored as an ordinary row (a tombstone).
+/// </para>
+/// <para>
+/// A turn is one batch of work under the shard's lock. A large row is held in memory as an object outside the log, so
+/// that it can be updated in part. A cold read fetches a record that is only on disk.
 /// </para>
 /// </summary>
 public sealed unsafe class ShardStore : IDisposable
@@ -43,10 +47,12 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly EditedRows _edited;
     private UpcomingRecords _upcoming;
     private ColdRead? _resolved;
-    private long _changes = 1; // of what a RecordPlace relies on
+    private long _changes = 1; // Incremented to invalidate the record locations that Find has returned.
     private long _coldReadsTotal, _damagedReadsTotal, _stalledPutsTotal;
 
-    internal ShardStore(StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, PartitionTable partitions, LogTail log, EditedRows edited)
+    internal ShardStore(
+        StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget,
+        PartitionTable partitions, LogTail log, EditedRows edited)
     {
         (_options, _segments, _supply, _budget, _partitions, _log, _edited) = (options, segments, supply, budget, partitions, log, edited);
         LargeBytesMin = options.LargeRows?.BytesMin ?? int.MaxValue;
@@ -59,10 +65,12 @@ public sealed unsafe class ShardStore : IDisposable
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
         _promotion = new ColdPromotion(options, limit, mover, log);
         var judge = new RecordJudge(hasFiles: budget == null);
-        Cache = new StoreCache(budget == null, limit, segments, partitions, _maintainer, judge, new LogHand(budget == null, segments, supply, mover, edited.Large, judge));
+        Cache = new StoreCache(
+            budget == null, limit, segments, partitions, _maintainer, judge,
+            new LogHand(budget == null, segments, supply, mover, edited.Large, judge));
     }
 
-    /// <summary>Keeps the store within a limit of memory that may change.</summary>
+    /// <summary>Keeps the store within a memory limit, which can change at run time.</summary>
     public StoreCache Cache { get; }
 
     public LargeRowMemory LargeRows { get; }
@@ -76,29 +84,32 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Everything below it survives a power failure (memory mode: equals <see cref="AppendedOffset"/>).</summary>
     public long DurableOffset => _log.DurableOffset;
 
-    /// <summary>Whether this run has a segment of its own; without, the disk was full at the start.</summary>
+    /// <summary>Whether there is a segment to append to. False if the disk was full at startup.</summary>
     internal bool HasActiveSegment => _log.Active != null;
 
-    /// <summary>Some segment is not as it was written.</summary>
+    /// <summary>Whether any segment is corrupt.</summary>
     public bool HasDamage => _maintainer.HasDamage;
 
-    /// <summary>There was no space left when it was last asked for. Read from anywhere.</summary>
+    /// <summary>Whether the last attempt to allocate disk space failed. Any thread may read this.</summary>
     public bool IsDiskFull => _supply.IsDiskFull;
 
-    /// <summary>Without files: what needs more memory is refused. Read from anywhere.</summary>
+    /// <summary>Whether a memory-only store refuses writes that need more memory. Any thread may read this.</summary>
     public bool IsMemoryFull => _budget is { IsFull: true };
 
     /// <summary>Space that is held back for writes that must not be refused.</summary>
     public ReservedSpace Space => _log.Space;
 
-    /// <summary>Others hold what damage has taken here: what can be read of damaged segments is copied, and the segments go as soon as nothing in them lives.</summary>
+    /// <summary>
+    /// Whether damaged segments may be salvaged, because other replicas have the lost data. Their readable records are
+    /// then copied, and each segment is deleted once it has no live records.
+    /// </summary>
     public bool MaySalvage
     {
         get => _maintainer.MaySalvage;
         set => _maintainer.MaySalvage = value;
     }
 
-    /// <summary>Where the damage lies that the last damaged Find or Scan met.</summary>
+    /// <summary>The damage that Find or Scan most recently encountered.</summary>
     public Damage? LastDamage { get; private set; }
 
     public StoreStatistics Statistics => _maintainer.AddTo(new StoreStatistics
@@ -116,11 +127,14 @@ public sealed unsafe class ShardStore : IDisposable
         KeptBytesTotal = Cache.CopiedBytesTotal,
     });
 
-    /// <summary>Opens or makes the log in a directory; reads synchronously. Anything but <see cref="OpenOutcome.Opened"/> leaves it untouched.</summary>
+    /// <summary>
+    /// Opens or creates the log in a directory, with blocking I/O. The directory is left unchanged unless the outcome
+    /// is <see cref="OpenOutcome.Opened"/>.
+    /// </summary>
     public static OpenOutcome Open(IDisk disk, StorageOptions options, Instant now, out ShardStore? store, out RecoveryReport report) =>
         StoreOpener.Open(disk, options, now, out store, out report);
 
-    /// <summary>Finds a record. Pass the cold read that an earlier call gave, once it has run.</summary>
+    /// <summary>Finds a record. If this returns a cold read, run it and pass it to the next call.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)] // a caller would spend its whole inlining budget on it
     public FindOutcome Find(scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
@@ -182,9 +196,12 @@ public sealed unsafe class ShardStore : IDisposable
         && _immediate.Find(partition, key, rowLength, mayBlock: false, out Located old) == FindOutcome.Found
         && Forget(key, partition, old, isDamaged: false) == PutOutcome.Done;
 
-    /// <summary>Remembers that a key was used, whose record a Find of this turn gave. A record that is on disk only, or is still to be written there, remembers nothing.</summary>
-    /// <param name="place">Of the record.</param>
-    /// <param name="second">Of a clock that never goes back; above 0.</param>
+    /// <summary>
+    /// Records an access to a key that Find returned in this turn. The access time is not stored if the record is only
+    /// on disk, or has not been flushed yet.
+    /// </summary>
+    /// <param name="place">The record's location.</param>
+    /// <param name="second">The time in seconds on a monotonic clock. Must be greater than 0.</param>
     public void NoteUse(in RecordPlace place, uint second)
     {
         if (place.Segment is not { } segment)
@@ -195,9 +212,14 @@ public sealed unsafe class ShardStore : IDisposable
             RecordCodec.WriteUse(segment.Used(offset, place.Size), second, hasFile: _budget == null);
     }
 
-    /// <summary>When the key was last used, as <see cref="NoteUse"/> was told; 0: not since its record came to where it is.</summary>
+    /// <summary>
+    /// Returns the access time that <see cref="NoteUse"/> stored, or 0 if there has been no access since the record was
+    /// written or moved.
+    /// </summary>
     public uint LastUse(in RecordPlace place) =>
-        place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset) ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null) : 0;
+        place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset)
+            ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null)
+            : 0;
 
     /// <summary>
     /// Starts to prefetch a key's record. Call it for each key of a batch, then <see cref="FinishPrefetch"/> for all
@@ -254,12 +276,18 @@ public sealed unsafe class ShardStore : IDisposable
     public PutOutcome Put(in RecordKey key, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row) =>
         Put(key, default, flags, version, row);
 
-    /// <summary>Inserts or replaces a small record of the node's own. It may take the disk space that is kept for deletes, and always fits into memory: without such records no space would be freed.</summary>
-    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(key, default, RecordFlags.None, Unsigned128.One, row, _budget is null ? AppendUse.Delete : AppendUse.Compaction);
+    /// <summary>
+    /// Inserts or replaces a small node metadata record. It may use the disk space reserved for deletes, and is exempt
+    /// from the memory limit, because freeing space depends on such records.
+    /// </summary>
+    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(
+        key, default, RecordFlags.None, Unsigned128.One, row,
+        _budget is null ? AppendUse.Delete : AppendUse.Compaction);
 
     /// <summary>
-    /// Inserts or replaces the record at the place that a Find of the same key gave. A record that other copies have already may take half of the memory that is kept
-    /// for deletes. If it were refused here, no quorum could be sure of it.
+    /// Inserts or replaces the record at the location that Find returned for the same key. A record that other replicas
+    /// already have may use half of the memory reserved for deletes, because refusing it could keep it from ever
+    /// reaching a quorum.
     /// </summary>
     public PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isElsewhere = false) =>
         Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isElsewhere && _budget != null) ? AppendUse.Delete : AppendUse.Put);
@@ -302,7 +330,7 @@ public sealed unsafe class ShardStore : IDisposable
         int size = header.Size;
         LargeRecord? large = old.Segment?.Large;
         if (_budget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
-            use = AppendUse.Delete; // A row that gets a deadline or a digit more frees as much as it takes.
+            use = AppendUse.Delete; // A row that only gains a TTL or a digit frees about as much as it uses.
         if (_budget != null || !_edited.TryPut(_log, old, header, key.Key, row, use, out PutOutcome outcome, out long address))
         {
             outcome = _log.Reserve(size, use);
@@ -333,10 +361,13 @@ public sealed unsafe class ShardStore : IDisposable
         return PutOutcome.Done;
     }
 
-    /// <summary>Shorter rows are never made large.</summary>
+    /// <summary>The minimum size at which a row is converted to a large row.</summary>
     public int LargeBytesMin { get; }
 
-    /// <summary>Makes a row large (<see cref="ILargeRow"/>) that a Find of this turn gave, if it is one for that. Then the next Find gives it so.</summary>
+    /// <summary>
+    /// Converts a row that Find returned in this turn to an <see cref="ILargeRow"/>, if it qualifies. The next Find
+    /// then returns the large row.
+    /// </summary>
     public bool TryEnlarge(in RecordKey key, in RecordView found, bool isForPaging = false)
     {
         if (_supply.TakesEdits && _log.Active is { TakesEdits: false } && _options.LargeRows?.IsStub(found.Row) == true)
@@ -347,7 +378,7 @@ public sealed unsafe class ShardStore : IDisposable
         return isDone;
     }
 
-    /// <summary>The large row at a place that a Find of this turn gave.</summary>
+    /// <summary>Returns the large row at a location that Find returned in this turn, if any.</summary>
     public ILargeRow? LargeAt(in RecordKey key, in RecordPlace found) => IsCurrent(key, found) ? found.Segment?.Large?.Row : null;
 
     /// <summary>Finds a large row for prefetching. Unlike Find, this has no side effects, and may miss it.</summary>
@@ -368,17 +399,22 @@ public sealed unsafe class ShardStore : IDisposable
             ? segment.LogEndOf(offset, record.Length)
             : null;
 
-    /// <summary>Changes the large row at a place by how it differs from what it is.</summary>
+    /// <summary>Applies a delta to the large row at a location.</summary>
     public PutOutcome Edit(in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
     {
         _changes++;
         return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere));
     }
 
-    /// <summary>The large row at a place has other bytes for the same content, or takes other memory.</summary>
+    /// <summary>
+    /// Logs a large row in full and recounts its memory, after its representation has changed but its content has not.
+    /// </summary>
     public PutOutcome Rewrite(in RecordPlace found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendUse.Put);
 
-    /// <summary>Drops a record for good (a collected tombstone, a moved key) and logs that. Done too when there is none.</summary>
+    /// <summary>
+    /// Permanently removes a record, such as a collected tombstone or a moved key, and logs the removal. Also returns
+    /// Done if there is no such record.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public PutOutcome Forget(in RecordKey key)
     {
@@ -425,14 +461,18 @@ public sealed unsafe class ShardStore : IDisposable
         return PutOutcome.Done;
     }
 
-    /// <summary>Records that scans have looked at since the start: a measure of how long a turn takes.</summary>
+    /// <summary>
+    /// The number of records that scans have examined since startup, used to estimate the length of a turn.
+    /// </summary>
     public long ScannedTotal => _scan.ScannedTotal;
 
     /// <summary>
     /// Visits every record of a (keyspace, partition) with a hash in [<paramref name="fromHash"/>, <paramref name="end"/>), in ascending order of hash, where
     /// <paramref name="end"/> is chosen after about <paramref name="budget"/> records; 0 means that the hash space is finished.
     /// </summary>
-    public ScanOutcome Scan(byte keyspace, ushort partition, ulong fromHash, int budget, ColdRead? finished, IScanVisitor visitor, out ulong end, out ColdRead? cold)
+    public ScanOutcome Scan(
+        byte keyspace, ushort partition, ulong fromHash, int budget, ColdRead? finished, IScanVisitor visitor,
+        out ulong end, out ColdRead? cold)
     {
         (end, cold) = (0, null);
         PartitionState? state = _partitions.Get(keyspace, partition);
@@ -455,18 +495,27 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>False if the keyspace has had no record since the store was opened.</summary>
     public bool HasUsed(byte keyspace) => _partitions.HasUsed(keyspace);
 
-    /// <summary>Takes everything appended so far, to be written, and synced as the durability says; null when there is nothing to do, or a group is under way.</summary>
+    /// <summary>
+    /// Starts a flush group that writes all appended records, and syncs them if the durability setting requires it.
+    /// Returns null if there is nothing to do or a flush is in progress.
+    /// </summary>
     public FlushGroup? BeginFlush(Instant now) => _log.BeginFlush(now, _maintainer.WaitsForSync);
 
-    /// <summary>Whether <see cref="BeginWrite"/> and <see cref="BeginSync"/> are what the log wants next; otherwise <see cref="BeginFlush"/>.</summary>
+    /// <summary>
+    /// Whether to use <see cref="BeginWrite"/> and <see cref="BeginSync"/> next, instead of <see cref="BeginFlush"/>.
+    /// </summary>
     public bool WritesAlone => _log.WritesAlone;
 
-    /// <summary>Takes everything appended so far, to be written only; null when there is nothing to do, a write is under way, or not <see cref="WritesAlone"/>.</summary>
+    /// <summary>
+    /// Starts a flush group that writes all appended records without syncing. Returns null if there is nothing to do, a
+    /// write is in progress, or <see cref="WritesAlone"/> is false.
+    /// </summary>
     public FlushGroup? BeginWrite() => _log.BeginWrite();
 
     /// <summary>
-    /// Takes everything written so far, to be synced, when the durability or compaction asks for it now; otherwise null, and when a sync is
-    /// under way or not <see cref="WritesAlone"/>. Writes go on meanwhile.
+    /// Starts a sync of everything written so far, if the durability setting or compaction needs it now. Returns null
+    /// if no sync is due, a sync is in progress, or <see cref="WritesAlone"/> is false. Writes continue during the
+    /// sync.
     /// </summary>
     public FlushGroup? BeginSync(Instant now) => _log.BeginSync(now, _maintainer.WaitsForSync);
 
@@ -474,23 +523,28 @@ public sealed unsafe class ShardStore : IDisposable
     public void EndFlush(FlushGroup group) => _log.EndFlush(group);
 
     /// <summary>
-    /// The next step of background work; null when there is nothing to do now, or a task is under way. It may append (copies, marks): ask for
-    /// a flush afterwards.
+    /// Returns the next background task, or null if there is nothing to do or a task is in progress. This may append
+    /// compacted records or markers, so request a flush afterward.
     /// </summary>
     public MaintenanceTask? BeginMaintenance(Instant now) => _maintainer.Begin(now);
 
-    /// <summary>After <see cref="MaintenanceTask.Run"/>.</summary>
+    /// <summary>Applies a task's result. Call this after <see cref="MaintenanceTask.Run"/>.</summary>
     public void EndMaintenance(MaintenanceTask task, Instant now)
     {
         _maintainer.End(task, now);
         _changes++;
     }
 
-    /// <summary>No older version will open the log again: segments that are made from now on may have edits.</summary>
+    /// <summary>
+    /// Allows edit records (partial row updates) in new segments. Call this only when no older version of Torc will
+    /// open the log again.
+    /// </summary>
     public void AllowEdits() => _supply.TakesEdits = true;
 
-    /// <summary>Appends the clean-stop mark. The caller then flushes, disposes, and calls nothing else. Stalled: flush, run maintenance, which may have to
-    /// prepare a segment first, and ask again.</summary>
+    /// <summary>
+    /// Appends the clean-shutdown marker. Afterward, the caller may only flush and dispose. If the outcome is Stalled,
+    /// flush, run maintenance (which may have to prepare a segment), and retry.
+    /// </summary>
     public PutOutcome CloseClean() => _log.Stop();
 
     /// <summary>Frees memory and closes files; flushes nothing.</summary>
@@ -511,7 +565,9 @@ public sealed unsafe class ShardStore : IDisposable
         approach.Record = _segments.LocateForPrefetch(Bucket.AddressOf(*entry), approach.IsReplaced);
     }
 
-    /// <summary>The ordinary case is one line of the directory and one record in memory; this is every other.</summary>
+    /// <summary>
+    /// The slow path of Find, for lookups that need more than one directory bucket and one resident record.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private FindOutcome FindSlowly(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
@@ -523,7 +579,8 @@ public sealed unsafe class ShardStore : IDisposable
         switch (outcome)
         {
             case FindOutcome.Found:
-                long endOffset = located.Segment!.LogEndOf(located.Offset, located.Header.Size); // its first place is as durable as ever
+                // Take the offset before promotion, because the original record is already durable.
+                long endOffset = located.Segment!.LogEndOf(located.Offset, located.Header.Size);
                 if (!located.Segment.Holds(located.Offset) && _promotion.TryPromote(key, ref located))
                     _changes++;
                 else if (_maintainer.TracksReads && located.Segment!.IsResident)
@@ -550,11 +607,16 @@ public sealed unsafe class ShardStore : IDisposable
         return outcome;
     }
 
-    /// <summary>Whether a place still holds. All others are looked up again.</summary>
+    /// <summary>
+    /// Whether a location that Find returned is still valid. If not, the key must be looked up again.
+    /// </summary>
     private bool IsCurrent(in RecordKey key, in RecordPlace found) =>
         found.Stamp == _changes && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
 
-    /// <summary>The key was put or forgotten: records that may have been its own, and could not be read, are not to come back.</summary>
+    /// <summary>
+    /// After a put or removal, remembers the unreadable records that may belong to the key, so that they cannot
+    /// resurrect an old value if they become readable again.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void Suspect(in RecordKey key, PartitionState partition)
     {
@@ -566,7 +628,9 @@ public sealed unsafe class ShardStore : IDisposable
         }
     }
 
-    /// <summary>Cold: a record on disk may be the key's.</summary>
+    /// <summary>
+    /// Looks up a key's location. Returns Cold if a record that is only on disk may belong to the key.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private FindOutcome LookUp(in RecordKey key, out RecordPlace place)
     {
@@ -579,7 +643,7 @@ public sealed unsafe class ShardStore : IDisposable
         return outcome;
     }
 
-    /// <summary>All of a place but what is known of its record.</summary>
+    /// <summary>Sets all fields of a location except the record's size and flags.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Fill(ref RecordPlace place, ulong hash, PartitionState partition, Segment? segment, long address)
     {

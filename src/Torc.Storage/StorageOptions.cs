@@ -2,26 +2,38 @@ using Torc.Storage.Large;
 
 namespace Torc.Storage;
 
-/// <summary>What replies wait for, and when the log is synced; the first flush group of a run, compaction and a clean stop always sync. The numbers are persisted in segment headers and frozen by a test.</summary>
+/// <summary>
+/// Determines when the log is synced and whether replies wait for the sync. The first flush after startup, compaction
+/// and a clean shutdown always sync. The numbers are persisted in segment headers and frozen by a test.
+/// </summary>
 public enum Durability : byte
 {
-    /// <summary>Every flush group is synced; a reply leaves only when the log is durable past what it observed.</summary>
+    /// <summary>Every flush is synced. A reply is sent only when the records that it depends on are durable.</summary>
     Always = 1,
 
-    /// <summary>A reply leaves only when the log is written past what it observed; a sync follows about once a second, beside the writes.</summary>
+    /// <summary>
+    /// A reply is sent when the records that it depends on are written to the OS. The log is synced in the background
+    /// about once a second.
+    /// </summary>
     EverySecond = 2,
 
-    /// <summary>A reply leaves only when the log is written past what it observed; the operating system decides when it reaches the disk.</summary>
+    /// <summary>
+    /// A reply is sent when the records that it depends on are written to the OS, which decides when they reach the
+    /// disk.
+    /// </summary>
     OperatingSystem = 3,
 }
 
 /// <summary>Where segments live.</summary>
 public enum StorageMode
 {
-    /// <summary>In files, with a budget of them in memory as well.</summary>
+    /// <summary>In files, and cached in memory up to a limit.</summary>
     Log,
 
-    /// <summary>In memory only. What does not fit is refused, unless keys may be evicted (<see cref="Eviction.StoreCache"/>).</summary>
+    /// <summary>
+    /// In memory only. Writes that do not fit are refused, unless keys may be evicted
+    /// (<see cref="Eviction.StoreCache"/>).
+    /// </summary>
     Memory,
 }
 
@@ -31,13 +43,18 @@ public sealed record StorageOptions
     public const int SegmentBytesMin = 4 << 10;
     public const int SegmentBytesMax = 1 << 30;
 
-    /// <summary>Size of a segment: a power of two. Used when the directory is made; a directory keeps the size it was made with.</summary>
+    /// <summary>
+    /// The size of a segment, a power of two. It applies only to a new log; an existing log keeps its size.
+    /// </summary>
     public int SegmentBytes { get; init; } = 64 << 20;
 
-    /// <summary>Memory for segments, in bytes; at least four segments are used whatever it says. In memory mode the key directories are part of it. Large rows may take half as much.</summary>
+    /// <summary>
+    /// The memory limit for segments, in bytes. At least four segments are always allowed. In memory mode, the key
+    /// directories count toward the limit. Large rows may use up to half of this amount.
+    /// </summary>
     public long ResidentBytesMax { get; init; } = 1L << 30;
 
-    /// <summary>Memory for the key directories, in bytes, at about 12 a key.</summary>
+    /// <summary>The memory limit for the key directories, which need about 12 bytes per key.</summary>
     public long DirectoryBytesMax { get; init; } = 256L << 30;
 
     /// <summary>
@@ -50,13 +67,19 @@ public sealed record StorageOptions
 
     public StorageMode Mode { get; init; } = StorageMode.Log;
 
-    /// <summary>Compaction keeps the live share of full segments above this, and copies each segment below it while nobody writes. Disk used is up to live bytes / this.</summary>
+    /// <summary>
+    /// Compaction keeps the overall fraction of live data in full segments above this ratio. While there are no writes,
+    /// it also compacts every segment below the ratio. Disk usage is at most the live bytes divided by this ratio.
+    /// </summary>
     public double CompactionLiveRatioMax { get; init; } = 0.5;
 
-    /// <summary>The same while the disk, or memory without files, is full: more work for less space.</summary>
+    /// <summary>
+    /// Replaces <see cref="CompactionLiveRatioMax"/> while the disk (or, in memory mode, the memory) is full, so that
+    /// compaction works harder to free space.
+    /// </summary>
     public double CompactionLiveRatioWhenFullMax { get; init; } = 0.9;
 
-    /// <summary>How fast compaction walks its sources, in bytes a second, while space is not short.</summary>
+    /// <summary>The rate at which compaction reads segments while space is not short.</summary>
     public long CompactionBytesPerSecondMax { get; init; } = 128L << 20;
 
     /// <summary>One bounded step of compaction, promotion or hint reading, in source bytes (a larger record is one step).</summary>
@@ -68,24 +91,35 @@ public sealed record StorageOptions
     /// <summary>Segment files kept ready for compaction and deletes alone, so that a full disk can still be emptied.</summary>
     public int ReservedSegments { get; init; } = 2;
 
-    /// <summary>A segment that leaves memory may take at most this share of itself along as promoted (recently read) records.</summary>
+    /// <summary>
+    /// The maximum fraction of a segment that is promoted when the segment leaves memory. Promotion copies recently
+    /// read records to the log's tail.
+    /// </summary>
     public double PromotedShareMax { get; init; } = 0.25;
 
-    /// <summary>Segments are made in the format that has edits of rows. Older versions do not read it: see <see cref="ShardStore.AllowEdits"/>.</summary>
+    /// <summary>
+    /// Whether new segments support edit records (partial row updates). Older versions cannot read that format; see
+    /// <see cref="ShardStore.AllowEdits"/>.
+    /// </summary>
     public bool HasEdits { get; init; } = true;
 
-    /// <summary>A change of a row of so many bytes may write only what differs to the log.</summary>
+    /// <summary>The minimum row size at which an update may log only the difference, as an edit record.</summary>
     public int EditedRowBytesMin { get; init; } = 512;
 
-    /// <summary>Memory for rows that were changed so, in bytes; at most those of a segment, and as many again while the rows are written whole.</summary>
+    /// <summary>
+    /// The memory limit for rows that were updated by edit records. It is capped at the segment size, and twice as much
+    /// may be used while the rows are rewritten in full.
+    /// </summary>
     public long EditedBytesMax { get; init; } = 32L << 20;
 
-    /// <summary>Makes large rows at the start; null: none are.</summary>
+    /// <summary>
+    /// Creates large rows (rows held as objects outside the log) during recovery. Null disables large rows.
+    /// </summary>
     public ILargeRowMaker? LargeRows { get; init; }
 
     /// <summary>Recorded in every segment, so that a shard never opens the files of another.</summary>
     public int ShardIndex { get; init; }
 
-    /// <summary>The largest record: 32 bytes of header, key and row.</summary>
+    /// <summary>The maximum size of a record, including its 32-byte header, key and row.</summary>
     public int RecordBytesMax => SegmentBytes / 2;
 }

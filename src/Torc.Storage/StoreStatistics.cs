@@ -6,7 +6,9 @@ public readonly record struct StoreStatistics
     public long Records { get; init; }
     public long LiveBytes { get; init; }
 
-    /// <summary>Rows that are not in one piece in memory (<see cref="Large.ILargeRow"/>).</summary>
+    /// <summary>
+    /// The number of rows that are held as objects instead of contiguous records (<see cref="Large.ILargeRow"/>).
+    /// </summary>
     public int LargeRows { get; init; }
 
     /// <summary>Bytes of segment files, the spare ones included.</summary>
@@ -19,10 +21,13 @@ public readonly record struct StoreStatistics
     public long ResidentBytes { get; init; }
     public long DirectoryBytes { get; init; }
 
-    /// <summary>What records and directories may take together; 0 with files, unless the host has given a limit.</summary>
+    /// <summary>
+    /// The memory limit for records and key directories together. It is 0 for a store with files, unless the host has
+    /// set a limit.
+    /// </summary>
     public long MemoryBytesMax { get; init; }
 
-    /// <summary>Without files: what needs more memory is refused.</summary>
+    /// <summary>Whether a memory-only store refuses writes that need more memory.</summary>
     public bool IsMemoryFull { get; init; }
 
     public long UnflushedBytes { get; init; }
@@ -38,9 +43,9 @@ public readonly record struct StoreStatistics
     public long EvictedSegmentsTotal { get; init; }
     public long StalledPutsTotal { get; init; }
 
-    /// <summary>Bytes of records that the hand copied so that they stay in memory.</summary>
+    /// <summary>Bytes of records that eviction copied to the log's tail to keep them in memory.</summary>
     public long KeptBytesTotal { get; init; }
 
-    /// <summary>Puts that wrote only what differs to the log.</summary>
+    /// <summary>The number of puts that logged only the changed part of a row.</summary>
     public long EditsTotal { get; init; }
 }

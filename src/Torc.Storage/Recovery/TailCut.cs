@@ -4,21 +4,23 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Tells a torn tail from corruption. Bytes that are no record and lie at or above the highest named durable offset were never
-/// acknowledged: the log is cut there, and everything after is dropped. Below it they are damage: reported, the rest served. So is an end that is not
-/// there at all, of a segment that had come further.
+/// Distinguishes a torn log tail from corruption during recovery. Invalid bytes at or above the highest known durable
+/// offset were never acknowledged, so the log is truncated there and everything after them is dropped. Invalid bytes
+/// below that offset are reported as damage, and the remaining records are served. A segment that ends earlier than it
+/// is known to have ended is also damaged.
 /// </summary>
 internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOffset, RecoveryReport report)
 {
-    /// <summary>Segments that stay, oldest first.</summary>
+    /// <summary>The segments to keep, oldest first.</summary>
     public List<FoundSegment> Kept { get; } = [];
 
-    /// <summary>Segments above the cut, or never used, newest first.</summary>
+    /// <summary>The segments that follow the truncation point or were never used, newest first.</summary>
     public List<FoundSegment> Dropped { get; } = [];
 
     /// <summary>
-    /// The dropped segment whose header alone says that the newest run began; null when a kept one says so too. It stays, empty, until the next
-    /// run's header is on disk: without it the log would look as if the run before it had been the last.
+    /// The dropped segment whose header is the only evidence that the latest process run started, or null if a kept
+    /// segment also belongs to that run. It is kept, empty, until the next run's header is on disk, because otherwise
+    /// the run before it would appear to have been the last.
     /// </summary>
     public FoundSegment? LastWitness { get; private set; }
 
@@ -49,7 +51,7 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
         }
     }
 
-    /// <summary>Call last.</summary>
+    /// <summary>Sets <see cref="LastWitness"/>. Call this after <see cref="Judge"/>.</summary>
     public void FindWitness(long newestRun)
     {
         if (!Kept.Exists(segment => segment.HasOwnHeader && segment.Header.Run == newestRun))
@@ -66,7 +68,9 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
             Report(segment, SegmentHeader.Bytes, "no part of the segment can be read");
     }
 
-    /// <summary>True when the log is cut in this segment.</summary>
+    /// <summary>
+    /// Handles a segment's invalid byte ranges. Returns true if the log is truncated in this segment.
+    /// </summary>
     private bool JudgeRecords(FoundSegment segment, long baseOffset)
     {
         foreach (BadRange bad in segment.Bad)
@@ -84,13 +88,13 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
     }
 
     /// <summary>
-    /// Zeros where records were are bytes that are no record; what a shorter file lacks is nothing at all. Segments that were made ahead and hold nothing are no
-    /// evidence either way.
+    /// Reports a segment whose end is missing. Zeroed records show up as invalid bytes, but a truncated file has no
+    /// invalid bytes, so it needs this separate check. Empty preallocated segments are no evidence either way.
     /// </summary>
     private void JudgeEnd(FoundSegment segment, long baseOffset, IReadOnlyList<FoundSegment> segments)
     {
         if (!segment.IsRead)
-            return; // Told with its header, or prepared only.
+            return; // Already reported by the header check, or only preallocated.
         long least = Math.Max(segment.LeastEnd, Math.Max(Within(baseOffset, namedOffset), Within(baseOffset, reachedOffset)));
         int seen = segment.Bad.Count == 0 ? segment.End : Math.Max(segment.End, segment.Bad[^1].To);
         if (seen < least)
@@ -100,10 +104,16 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
                 "the end is missing: the log continues in the next segment, but this segment is not sealed");
     }
 
-    /// <summary>The header of a later run names an offset above what the run before it reached, before that run's end was seen to: so both are looked at.</summary>
+    /// <summary>
+    /// Converts a log offset to an offset in the segment, or returns 0 if it is outside. The caller checks the offset
+    /// from <c>reached.torc</c> as well as the highest known durable offset, because a later run's header can raise the
+    /// latter beyond the segment in which the previous run ended.
+    /// </summary>
     private long Within(long baseOffset, long offset) => offset > baseOffset && offset < baseOffset + segmentBytes ? offset - baseOffset : 0;
 
-    /// <summary>A later segment of the same run has something that was durable.</summary>
+    /// <summary>
+    /// Whether the segment must have been sealed, because a later segment of the same run has durable data.
+    /// </summary>
     private bool WasSealed(FoundSegment segment, IReadOnlyList<FoundSegment> segments)
     {
         for (int index = segments.Count - 1; segment.HasOwnHeader && index >= 0 && segments[index].Sequence > segment.Sequence; index--)

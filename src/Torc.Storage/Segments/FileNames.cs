@@ -3,7 +3,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>What a file of a shard's directory is, by its name.</summary>
+/// <summary>The kind of a file in a shard's directory, as derived from its name.</summary>
 internal enum FileRole
 {
     Unknown,
@@ -11,20 +11,24 @@ internal enum FileRole
     /// <summary><c>segment-SEQUENCE.torc</c>: a part of the log.</summary>
     Segment,
 
-    /// <summary><c>hint-SEQUENCE.torc</c>: what a sealed segment holds, without the rows. Can always be made again.</summary>
+    /// <summary><c>hint-SEQUENCE.torc</c>: the index of a sealed segment. It can be rebuilt from the segment.</summary>
     Hint,
 
-    /// <summary><c>spare-NUMBER.torc</c>: a file of a segment's size, whose content means nothing.</summary>
+    /// <summary><c>spare-NUMBER.torc</c>: a preallocated file for a future segment. Its content is ignored.</summary>
     Spare,
 
-    /// <summary><c>roster.torc</c>, and the file that is to replace it: see <see cref="SegmentManifest"/>.</summary>
+    /// <summary>
+    /// <c>roster.torc</c>, the list of segments, or its temporary replacement. See <see cref="SegmentManifest"/>.
+    /// </summary>
     Roster,
 
-    /// <summary><c>reached.torc</c>: see <see cref="ReachedFile"/>.</summary>
+    /// <summary><c>reached.torc</c>, which records the durable offset. See <see cref="ReachedFile"/>.</summary>
     Reached,
 }
 
-/// <summary>Names of files: a role, then 16 hexadecimal digits, so that the order of names is the order of the log.</summary>
+/// <summary>
+/// Formats and parses file names. A name consists of a role and 16 hexadecimal digits, so that names sort in log order.
+/// </summary>
 internal static class FileNames
 {
     private const string SegmentPrefix = "segment-", HintPrefix = "hint-", SparePrefix = "spare-", Suffix = ".torc";

@@ -22,10 +22,10 @@ internal sealed class FileWalker(
     private int _windowEnd;
     private long _searchBytesLeft = (long)length * RecordWalker.SearchFactorMax;
 
-    /// <summary>Where the record or the bad bytes begin.</summary>
+    /// <summary>The start offset of the current record or range of bad bytes.</summary>
     public int Offset { get; private set; }
 
-    /// <summary>Where they end.</summary>
+    /// <summary>The end offset of the current record or range of bad bytes.</summary>
     public int End { get; private set; } = SegmentHeader.Bytes;
 
     public RecordHeader Header { get; private set; }

@@ -7,10 +7,12 @@ namespace Torc.Storage.Segments;
 /// </summary>
 internal sealed class HeapLimit(SegmentTable segments)
 {
-    /// <summary>The thresholds are this part of the limit apart.</summary>
+    /// <summary>The distance between the thresholds is the limit divided by this number.</summary>
     private const int StepOneIn = 32;
 
-    /// <summary>Pages and their index take up to about this multiple of a packed row.</summary>
+    /// <summary>
+    /// The approximate maximum factor by which a packed row grows when it is split into indexed pages.
+    /// </summary>
     private const int Expansion = 3;
 
     public long BytesMax { get; set; } = long.MaxValue;

@@ -42,7 +42,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
     private bool IsCollected =>
         SegmentIndex.HeaderBytes + ((long)_entries * SegmentIndex.EntryBytes) + _keyBytes <= CollectedBytesMax;
 
-    /// <summary>Leaves no file behind unless it is complete.</summary>
+    /// <summary>Writes the hint file, and deletes it again if it cannot be completed.</summary>
     public HintOutcome Write(IDisk disk, ulong logId, long sequence, int segmentEnd)
     {
         _piece.Write(stackalloc byte[SegmentIndex.HeaderBytes]);
@@ -92,8 +92,8 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
     }
 
     /// <summary>
-    /// The checksum of the entries followed by the keys. A CRC is linear, so the seed changes the checksum of the keys
-    /// in the same way as that of as many zeros.
+    /// Computes the checksum of the entries followed by the keys from their separate checksums. A CRC is linear, so a
+    /// seed has the same effect on the keys' checksum as on the checksum of an equally long run of zeros.
     /// </summary>
     private uint BodyChecksum()
     {

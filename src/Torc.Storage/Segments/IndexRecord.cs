@@ -4,7 +4,10 @@ using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>An entry of a <see cref="SegmentIndex"/> as it lies in memory and in the hint file. Recovery reads millions of them.</summary>
+/// <summary>
+/// The raw layout of a <see cref="SegmentIndex"/> entry, in memory and in the hint file. Recovery reads millions of
+/// entries, so it accesses them in place.
+/// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4, Size = SegmentIndex.EntryBytes)]
 internal readonly struct IndexRecord
 {

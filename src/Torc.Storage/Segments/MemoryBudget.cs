@@ -3,12 +3,14 @@ using Torc.Storage.Log;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// What a store without files does at its limit. A record that does not fit waits while compaction or the hand (<see cref="Eviction.LogHand"/>) can make room, and is
-/// refused when neither can.
+/// Admission control for a memory-only store. A write that does not fit stalls while compaction or the eviction clock
+/// hand (<see cref="Eviction.LogHand"/>) can free memory, and is refused when neither can.
 /// </summary>
 internal sealed class MemoryBudget(MemoryLimit limit)
 {
-    /// <summary>The part of the limit that is kept for deletes and compaction, one in so many, and its greatest size.</summary>
+    /// <summary>
+    /// One eighth of the limit, up to <see cref="ReserveBytesMax"/>, is reserved for deletes and compaction.
+    /// </summary>
     private const int ReserveOneIn = 8;
     private const long ReserveBytesMax = 8 << 20;
 
@@ -25,18 +27,26 @@ internal sealed class MemoryBudget(MemoryLimit limit)
 
     public long BytesMax => limit.BytesMax;
 
-    /// <summary>A record did not fit, and there has not been much room since.</summary>
+    /// <summary>Whether a record did not fit, and not enough memory has been freed since.</summary>
     public bool IsShort { get; private set; }
 
-    /// <summary>It is short of memory, and nothing is found to free: what does not fit is refused.</summary>
+    /// <summary>
+    /// Whether memory is short and nothing can be freed, so that records that do not fit are refused.
+    /// </summary>
     public bool IsFull { get; private set; }
 
-    /// <summary>What becomes of a record that does not fit. After something was freed it waits until compaction has looked.</summary>
+    /// <summary>
+    /// The outcome for a record that does not fit. If other records have become garbage since compaction last checked,
+    /// the write stalls until the next check.
+    /// </summary>
     public PutOutcome Refusal => (limit.CanFree ? IsBeyondHand(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
 
     private long ReserveBytes => limit.HasHand ? limit.LeewayBytes : Math.Min(BytesMax / ReserveOneIn, ReserveBytesMax);
 
-    /// <summary>Whether so many bytes may be appended now. Compaction always may: it gives back more than it takes, a step at a time.</summary>
+    /// <summary>
+    /// Whether a record of this size may be appended now. Compaction is always admitted, because it works in small
+    /// steps and frees more than it uses.
+    /// </summary>
     public bool Admits(int bytes, AppendUse use)
     {
         long usedBytes = limit.UsedBytes;
@@ -50,20 +60,22 @@ internal sealed class MemoryBudget(MemoryLimit limit)
         return false;
     }
 
-    /// <summary>Pages that idle segments keep would take the process beyond the limit.</summary>
+    /// <summary>Whether the usage exceeds the limit if the pages of idle segment buffers are included.</summary>
     public bool IsExceededWith(long idleBytes) => limit.UsedBytes + idleBytes > BytesMax;
 
-    /// <summary>Looks whether there is room again: for what did not fit, and some more.</summary>
+    /// <summary>
+    /// Clears the pressure state once eviction is possible, or the refused record fits with some margin.
+    /// </summary>
     public void Observe()
     {
         if (IsShort && (limit.CanFree || limit.UsedBytes + _refusedBytes <= FullAt(AppendUse.Put) - (ReserveBytes / EaseOneIn)))
             IsShort = IsFull = false;
     }
 
-    /// <summary>A record died.</summary>
+    /// <summary>Notes that a record has become garbage, which compaction may be able to free.</summary>
     public void NoteFreed() => _hasFreed = true;
 
-    /// <summary>Maintenance looked for something to free.</summary>
+    /// <summary>Records whether maintenance found any memory to free.</summary>
     public void Judge(bool canFree)
     {
         IsFull = IsShort && !canFree;
@@ -74,6 +86,6 @@ internal sealed class MemoryBudget(MemoryLimit limit)
         : use == AppendUse.Put ? BytesMax - ReserveBytes
         : _reserveFromBytes + ReserveBytes - (ReserveBytes / 2);
 
-    /// <summary>To evict all keys for such a record would hardly be enough.</summary>
+    /// <summary>Whether a record is so large that even evicting all keys would barely make room for it.</summary>
     private bool IsBeyondHand(int bytes) => bytes > BytesMax - (BytesMax / ReserveOneIn);
 }

@@ -4,20 +4,21 @@ using Torc.Storage.Log;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// How much memory a store has, and how much it uses: records, large rows, key directories and the history of uses. The limit is that of the options until the host gives
-/// another, which it may do at any time.
+/// Tracks a store's memory limit and its usage by records, large rows, key directories and access statistics. The limit
+/// comes from the options until the host sets an explicit limit, which it may do at any time.
+/// The "hand" is the clock hand (<see cref="Eviction.LogHand"/>) that sweeps the log from its old end to free memory.
 /// </summary>
 internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments, BucketArena directories)
 {
-    /// <summary>Writers may be ahead of the hand by this part of the limit, one in so many, and by so many bytes at most.</summary>
+    /// <summary>Writers may outrun the hand by 1/32 of the limit, up to <see cref="LeewayBytesMax"/>.</summary>
     private const int LeewayOneIn = 32;
     private const long LeewayBytesMax = 8 << 20;
 
-    /// <summary>Below this a store could not even turn over its own segments.</summary>
+    /// <summary>The minimum number of segments that a store needs to rotate and compact its log.</summary>
     private const int SegmentsMin = 4;
     private const int SegmentBytesMax = 64 << 10;
 
-    /// <summary>The node's own records need about so much.</summary>
+    /// <summary>The smallest explicit limit, which is roughly the size of the node's metadata records.</summary>
     private const int GivenBytesMin = 16 << 10;
 
     private long _givenBytes;
@@ -29,31 +30,37 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public PutOutcome HeapRefusal =>
         options.Mode == StorageMode.Memory && CanFree ? PutOutcome.Stalled : PutOutcome.MemoryFull;
 
-    /// <summary>The host has given a limit. A store with files then keeps to it byte by byte, not segment by segment.</summary>
+    /// <summary>
+    /// Whether the host has set a limit. A store with files then enforces it in bytes instead of whole segments.
+    /// </summary>
     public bool IsGiven => _givenBytes > 0;
 
-    public long BytesMax => IsGiven ? Math.Max(_givenBytes, GivenBytesMin) : Math.Max(options.ResidentBytesMax, SegmentsMin * (long)Math.Min(options.SegmentBytes, SegmentBytesMax));
+    public long BytesMax => IsGiven
+        ? Math.Max(_givenBytes, GivenBytesMin)
+        : Math.Max(options.ResidentBytesMax, SegmentsMin * (long)Math.Min(options.SegmentBytes, SegmentBytesMax));
 
-    /// <summary>The hand (<see cref="Eviction.LogHand"/>) keeps the store within the limit.</summary>
+    /// <summary>Whether the hand is enabled to keep the store within the limit.</summary>
     public bool HasHand { get; private set; }
 
-    /// <summary>It evicts keys. With files it does so only under a limit of the host.</summary>
+    /// <summary>Whether the hand evicts keys. In a store with files, that requires an explicit limit.</summary>
     public bool Evicts { get; private set; }
 
-    /// <summary>Up to here, a store with a given limit reads segments into memory. Any thread may set it.</summary>
+    /// <summary>
+    /// The usage up to which a store with an explicit limit loads segments into memory. Any thread may set it.
+    /// </summary>
     public long LoadedBytesMax
     {
         get => Math.Min(BytesMax, Volatile.Read(ref field));
         set => Volatile.Write(ref field, value);
     } = long.MaxValue;
 
-    /// <summary>The hand may find something to free.</summary>
+    /// <summary>Whether the hand may still find memory to free.</summary>
     public bool CanFree { get; set; }
 
-    /// <summary>Of a record that waits for memory.</summary>
+    /// <summary>The size of the largest record that is waiting for memory.</summary>
     public long WantedBytes { get; set; }
 
-    /// <summary>Memory that is in no segment and no directory.</summary>
+    /// <summary>Memory used outside the segments and key directories.</summary>
     public long OtherBytes { get; set; }
 
     /// <summary>Without files: memory that is held back for writes to come (<see cref="ReservedSpace"/>).</summary>
@@ -61,29 +68,36 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
 
     public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes + ReservedBytes;
 
-    /// <summary>Memory for large rows: with files those that nobody uses go back into the log when it is full.</summary>
+    /// <summary>
+    /// The memory limit for large rows. When it is reached, a store with files moves unused large rows back into the
+    /// log.
+    /// </summary>
     public long LargeBytesMax => Math.Min(BytesMax / 2, Heap.AimBytes);
 
-    /// <summary>With files, keys take memory wherever their records are.</summary>
+    /// <summary>
+    /// Whether another key fits. In a store with files, a key uses directory memory even if its record is only on disk.
+    /// </summary>
     public bool HasRoomForKey => !IsGiven || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
 
-    /// <summary>The same, and the directories have not reached their own limit either.</summary>
+    /// <summary>Like <see cref="HasRoomForKey"/>, but also checks the key directories' own limit.</summary>
     public bool HasRoomForReservedKey => HasRoomForKey && directories.HasRoom;
 
     public long LeewayBytes => Math.Min(BytesMax / LeewayOneIn, LeewayBytesMax);
 
-    /// <summary>What the hand aims at. A host that gives a limit has left room for the leeway.</summary>
+    /// <summary>The usage that the hand tries to reach. An explicit limit already allows for the headroom.</summary>
     public long AimBytes => IsGiven ? BytesMax : BytesMax - LeewayBytes;
 
-    /// <summary>What the hand has to free.</summary>
+    /// <summary>The number of bytes that the hand has to free.</summary>
     public long ExcessBytes =>
         options.Mode == StorageMode.Memory ? Math.Max(TotalExcessBytes, Heap.ExcessBytes) : TotalExcessBytes;
 
-    /// <summary>The same without regard to the heap. Unless it is positive, only large rows are evicted.</summary>
+    /// <summary>
+    /// Like <see cref="ExcessBytes"/>, but ignores the heap limit. Unless it is positive, only large rows are evicted.
+    /// </summary>
     public long TotalExcessBytes =>
         Math.Max(UsedBytes - AimBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
 
-    /// <summary>The first chunk of the directories is there however few keys there are.</summary>
+    /// <summary>The memory of the key directories, excluding the first huge page, which is always mapped.</summary>
     private long DirectoryBytes => Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);
 
     public void Set(long givenBytes, bool evicts)
@@ -97,12 +111,17 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
         Lower();
     }
 
-    /// <summary>After the limit was lowered, writers go on as long as they take no more than the hand frees.</summary>
+    /// <summary>
+    /// Lowers the write ceiling toward the target as memory is freed. After the limit is reduced, writes can therefore
+    /// continue as long as they use no more than the hand frees.
+    /// </summary>
     public void Lower() => _ceilingBytes = Math.Max(AimBytes, Math.Min(_ceilingBytes, UsedBytes + WantedBytes));
 
-    /// <summary>Up to where records of a use may fill the memory while there is a hand.</summary>
+    /// <summary>The usage up to which appends of this kind are admitted while the hand is enabled.</summary>
     public long FullAt(AppendUse use) => _ceilingBytes + (use == AppendUse.Put ? LeewayBytes / 2 : LeewayBytes);
 
-    /// <summary>With files: writers wait until the hand has taken older records out of memory.</summary>
+    /// <summary>
+    /// Whether writers to a store with files must wait for the hand to drop older records from memory.
+    /// </summary>
     public bool IsHandBehind => HasHand && UsedBytes > FullAt(AppendUse.Delete) && segments.HeldBytes - segments.LargeBytes > LeewayBytes;
 }

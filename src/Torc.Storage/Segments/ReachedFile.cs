@@ -5,8 +5,9 @@ using Torc.Storage.Disk;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The file that says how far the log has been durable, so that a log whose end somebody cut off or overwrote is not taken for one that ended there. Marks in the log
-/// cannot tell: they name what was durable before their own group, and are lost with the end that they lie in. 32 bytes, little-endian:
+/// Records how far the log has been durable, so that recovery detects a truncated or overwritten tail. The marker
+/// records in the log cannot do that: they cover only earlier flush groups, and are lost along with the tail. The file
+/// has 32 bytes, little-endian:
 /// <code>
 ///   0          8        12       16       24               32
 ///   +----------+--------+--------+--------+----------------+
@@ -14,10 +15,14 @@ namespace Torc.Storage.Segments;
 ///   |          |  u32   |  u32   |  u64   |      i64       |
 ///   +----------+--------+--------+--------+----------------+
 /// </code>
-/// The checksum covers all but itself. Written over after each sync of the log and before anybody is told of that sync, and never synced itself: with the process alive
-/// or killed it names all that was acknowledged, after a loss of power some earlier offset or nothing. Invariant: it is never ahead of what is durable. Why not a file
-/// that is replaced, or synced: both would double the cost of a group, to tell less often of a loss that two faults at once have to bring about.
-/// One that is missing, torn, unreadable or of another log says nothing, as beside a log of before there were any.
+/// The checksum covers all other fields. The file is overwritten after each log sync, before that sync is acknowledged,
+/// but is never synced itself. After a process crash it therefore covers every acknowledged write, and after a power
+/// failure it has an earlier offset or is invalid. Invariant: it is never ahead of the durable offset.
+/// <para>
+/// Syncing or atomically replacing the file would double the cost of a flush, and would help only if two faults
+/// coincide. A file that is missing, torn, unreadable or from another log is ignored. Logs from older versions have no
+/// such file.
+/// </para>
 /// </summary>
 internal sealed class ReachedFile : IDisposable
 {
@@ -35,7 +40,10 @@ internal sealed class ReachedFile : IDisposable
         _logId = logId;
     }
 
-    /// <summary>Opens the file, or makes it: its name is durable with the next sync of the directory. What it says stays until the first <see cref="Write"/>. Null: no space for it.</summary>
+    /// <summary>
+    /// Opens or creates the file, or returns null if the disk is full. A new file becomes durable with the next
+    /// directory sync. An existing file keeps its content until the first <see cref="Write"/>.
+    /// </summary>
     public static ReachedFile? Open(IDisk disk, ulong logId)
     {
         if (IsThere(disk))
@@ -43,7 +51,9 @@ internal sealed class ReachedFile : IDisposable
         return disk.Create(FileName, Bytes, out IDiskFile? file) == DiskOutcome.Done ? new ReachedFile(file!, logId) : null;
     }
 
-    /// <summary>The offset that the log was durable up to at least; 0 when the file says nothing of this log.</summary>
+    /// <summary>
+    /// Returns a lower bound of the log's durable offset, or 0 if there is no valid file for this log.
+    /// </summary>
     public static long Read(IDisk disk, ulong logId) => TryRead(disk, out ulong written, out long offset) && written == logId ? offset : 0;
 
     public static bool TryRead(IDisk disk, out ulong logId, out long offset)
@@ -74,7 +84,10 @@ internal sealed class ReachedFile : IDisposable
             && BinaryPrimitives.ReadUInt32LittleEndian(from[12..]) == Checksum(from) && offset > 0;
     }
 
-    /// <summary>Everything below the offset is durable. Without space the file says less than it could, or nothing.</summary>
+    /// <summary>
+    /// Records that everything below the offset is durable. If the disk is full, the file keeps an older offset or is
+    /// invalid, which is safe.
+    /// </summary>
     public void Write(long offset)
     {
         Span<byte> bytes = stackalloc byte[Bytes];

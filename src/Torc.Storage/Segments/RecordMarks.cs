@@ -5,10 +5,13 @@ using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>A bit for each record that a segment may hold, by offset; takes memory with the first mark only. One thread marks, under the shard's lock; any may ask.</summary>
+/// <summary>
+/// A bitmap with one bit for each record of a segment, indexed by offset and allocated on first use. Only the thread
+/// that holds the shard's lock may set bits, but any thread may read them.
+/// </summary>
 internal struct RecordMarks(int segmentBytes)
 {
-    /// <summary>Two records start at least this far apart, so offset / this tells records apart.</summary>
+    /// <summary>Records start at least this far apart, so dividing an offset by it gives a unique bit index.</summary>
     private const int GranuleBytes = RecordCodec.HeaderBytes;
 
     private ulong[]? _words;
@@ -28,10 +31,11 @@ internal struct RecordMarks(int segmentBytes)
     public readonly unsafe void Prefetch(int offset)
     {
         if (_words != null && Sse.IsSupported)
-            Sse.Prefetch0(Unsafe.AsPointer(ref _words[offset / GranuleBytes >> 6])); // an array that moves meanwhile makes it useless, not wrong
+            // If the GC moves the array, the prefetch is wasted but harmless.
+            Sse.Prefetch0(Unsafe.AsPointer(ref _words[offset / GranuleBytes >> 6]));
     }
 
-    /// <summary>Takes all marks away.</summary>
+    /// <summary>Clears all marks and returns the array to the pool.</summary>
     public void Clear()
     {
         if (_words != null)
@@ -48,7 +52,8 @@ internal struct RecordMarks(int segmentBytes)
         {
             ulong[] words = ArrayPool<ulong>.Shared.Rent(((segmentBytes - 1) / GranuleBytes / 64) + 1);
             Array.Clear(words);
-            Volatile.Write(ref _words, words); // who looks for marks outside the shard's lock finds none that were not made
+            // Publish the array after clearing it, so that lock-free readers never see stale bits.
+            Volatile.Write(ref _words, words);
         }
         return _words;
     }

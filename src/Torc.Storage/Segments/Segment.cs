@@ -7,9 +7,10 @@ using Torc.Storage.Log;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// One segment: its place in the log, its file, and its memory while it is resident. In a store with files bytes below <see cref="End"/> never change, so they are read
-/// outside the lock. The memory is given back in maintenance or behind the hand, never while a flush or a task reads it. The file goes only when <see cref="TryRetireFile"/> found
-/// no reader.
+/// One segment of the log: its position, its file, and its memory while it is resident. In a store with files, the
+/// bytes below <see cref="End"/> never change, so they can be read outside the lock. Maintenance or eviction releases
+/// the memory, but never while a flush or a task reads it. The file is deleted only after <see cref="TryRetireFile"/>
+/// has found no readers.
 /// </summary>
 internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 {
@@ -28,10 +29,13 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public int SegmentBytes { get; } = segmentBytes;
 
-    /// <summary>It is no part of the log, but memory of <see cref="Edits.EditedRows"/>.</summary>
+    /// <summary>
+    /// Whether this is a pseudo-segment outside the log, which gives addresses to the memory of
+    /// <see cref="Edits.EditedRows"/>.
+    /// </summary>
     public bool IsLoose { get; init; }
 
-    /// <summary>It is the memory of one large row's record.</summary>
+    /// <summary>The large row whose record this pseudo-segment holds, if any.</summary>
     public LargeRecord? Large { get; set; }
 
     /// <summary>Log offset of the segment's first byte.</summary>
@@ -50,16 +54,19 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public bool IsResident => Memory != null;
 
-    /// <summary>Each record that may live can be read in memory.</summary>
+    /// <summary>Whether every record that may be live can be read from memory.</summary>
     public bool IsWholeInMemory => IsResident && (File == null || Passed == 0) && Unread is not { Voids.Count: > 0 };
 
-    /// <summary>Records before this offset are not read in memory any more: they are dead, or on disk only. 0, or where a record begins.</summary>
+    /// <summary>
+    /// The offset up to which eviction or compaction has swept the segment: 0 or a record boundary. Earlier records are
+    /// dead or only on disk.
+    /// </summary>
     public int Passed { get; set; }
 
-    /// <summary>Where the first record begins that was not passed.</summary>
+    /// <summary>The offset of the first record that has not been swept.</summary>
     public int FirstHeld => Math.Max(Passed, SegmentHeader.Bytes);
 
-    /// <summary>Null as long as there are none.</summary>
+    /// <summary>The records that are never read from this segment's memory, or null if there are none.</summary>
     public UnreadRecords? Unread { get; private set; }
 
     /// <summary>Bytes used, header included.</summary>
@@ -68,7 +75,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Bytes handed to the operating system.</summary>
     public int WrittenEnd { get; set; } = SegmentHeader.Bytes;
 
-    /// <summary>Bytes of memory from the start on that went back to the system before the rest: no record there is needed.</summary>
+    /// <summary>The length of the prefix of the segment's memory that has already been returned to the OS.</summary>
     public int GivenBack { get; set; }
 
     /// <summary>Bytes of memory that are backed by real pages already.</summary>
@@ -76,51 +83,62 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public bool IsSealed { get; set; }
 
-    /// <summary>Its format has edits of rows.</summary>
+    /// <summary>
+    /// Whether the segment's format supports edit records, which store only the changed part of a row.
+    /// </summary>
     public bool TakesEdits { get; set; }
 
-    /// <summary>A hint file lies beside the segment.</summary>
+    /// <summary>Whether the segment has a hint file, which is its on-disk index.</summary>
     public bool HasHint { get; set; }
 
-    /// <summary>When maintenance saw first that nothing is appended any more.</summary>
+    /// <summary>When maintenance first saw that the segment was sealed.</summary>
     public Instant? SealedSince { get; set; }
 
-    /// <summary>A hint file was written, or could not be in this run.</summary>
+    /// <summary>Whether the hint file exists, or an attempt to write it has failed since the process started.</summary>
     public bool IsHintTried { get; set; }
 
-    /// <summary>Something in the file is not what was written. Such a segment stays until nothing in it is live.</summary>
+    /// <summary>Whether the file is corrupt. A damaged segment is kept until it has no live records.</summary>
     public bool IsDamaged { get; set; }
 
-    /// <summary>It is damaged, and what lives in it and could be read was copied.</summary>
+    /// <summary>Whether the readable live records of this damaged segment have been copied out.</summary>
     public bool IsSalvaged { get; set; }
 
-    /// <summary>The least use it was taken for: when it came from the reserve, lesser ones are refused until there is space.</summary>
+    /// <summary>
+    /// The lowest-priority kind of append that may use the segment. If the segment came from the disk reserve, appends
+    /// of lower priority are refused until space is available.
+    /// </summary>
     public AppendUse LeastUse { get; set; }
 
     public long LiveBytes { get; private set; }
 
     public long LiveRecords { get; private set; }
 
-    /// <summary>A directory may name a record of it.</summary>
+    /// <summary>Whether a key directory may still point to a record in this segment.</summary>
     public bool HasLive => LiveRecords > 0 || IsLiveEstimated;
 
-    /// <summary>Live totals were lowered by a guess (a dropped partition): they serve to choose, not to decide.</summary>
+    /// <summary>
+    /// Whether the live totals are estimates, because a partition was dropped. Estimates can select a segment for
+    /// compaction, but cannot prove that it is empty.
+    /// </summary>
     public bool IsLiveEstimated { get; private set; }
 
-    /// <summary>Forget and drop records.</summary>
+    /// <summary>The number of records that log the removal of a key (Forget) or a partition (Drop).</summary>
     public int ControlRecords { get; private set; }
 
     public long ControlBytes { get; private set; }
 
-    /// <summary>Everything live was copied; the file goes once the log is durable past this. Negative: not copied.</summary>
+    /// <summary>
+    /// The log offset that must be durable before the file is deleted. Negative until compaction has copied all live
+    /// records.
+    /// </summary>
     public long RemovalBarrier { get; set; } = -1;
 
     public bool IsReplaced => RemovalBarrier >= 0;
 
-    /// <summary>The record at the offset can be read in memory.</summary>
+    /// <summary>Whether the record at the offset can be read from memory.</summary>
     public bool Holds(int offset) => Memory != null && offset >= Passed;
 
-    /// <summary>Asks the processor to load what a walk comes to next.</summary>
+    /// <summary>Prefetches the bytes that a sequential scan will read next.</summary>
     public void PrefetchAhead(int offset, int bytes)
     {
         for (int at = offset; Sse.IsSupported && at < Math.Min(offset + Math.Min(bytes, AheadBytesMax), End); at += LineBytes)
@@ -139,7 +157,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         ControlRecords++;
     }
 
-    /// <summary>So many were copied.</summary>
+    /// <summary>Subtracts control records that compaction has copied out.</summary>
     public void RemoveControls(int count)
     {
         ControlBytes -= ControlRecords == 0 ? 0 : ControlBytes * Math.Min(count, ControlRecords) / ControlRecords;
@@ -152,7 +170,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         LiveRecords = Math.Max(0, LiveRecords - 1);
     }
 
-    /// <summary>A live record was replaced by a shorter one in its place.</summary>
+    /// <summary>Accounts for a live record that was overwritten in place by a shorter record.</summary>
     public void ShrinkLive(long bytes) => LiveBytes = Math.Max(0, LiveBytes - bytes);
 
     /// <summary>Lowers the live totals by one record whose size is not known without reading it.</summary>
@@ -162,7 +180,9 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         RemoveLive(LiveRecords > 0 ? LiveBytes / LiveRecords : 0);
     }
 
-    /// <summary>The log offset after the last record that made a resident one what it is.</summary>
+    /// <summary>
+    /// Returns the log offset after a record, or after its latest edit if it is kept outside the log.
+    /// </summary>
     public long LogEndOf(int offset, int size) => IsLoose ? *(long*)(Memory + offset - Edits.EditedPart.PlaceHeaderBytes) : Base + offset + size;
 
     public ReadOnlySpan<byte> Bytes(int offset, int length)
@@ -177,14 +197,14 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         return new Span<byte>(Memory + offset, length);
     }
 
-    /// <summary>A record that is there, to be replaced where it lies: of a segment without a file.</summary>
+    /// <summary>Returns an existing record for overwriting in place. Only for segments without a file.</summary>
     public Span<byte> Overwritable(int offset, int length)
     {
         Check.Deep(IsResident && File == null && offset >= SegmentHeader.Bytes && offset + length <= End);
         return new Span<byte>(Memory + offset, length);
     }
 
-    /// <summary>A record whose last use is remembered in it.</summary>
+    /// <summary>Returns a record as writable memory, so that its last access time can be stored in it.</summary>
     public Span<byte> Used(int offset, int length)
     {
         Check.Deep(IsResident && offset >= SegmentHeader.Bytes && offset + length <= WrittenEnd);
@@ -212,7 +232,10 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public bool IsTouched(int offset) => _touched.IsMarked(offset);
 
-    /// <summary>The record at the offset was replaced or forgotten, and never comes back: what compaction asks before it looks a key up. Not every dead record is known.</summary>
+    /// <summary>
+    /// Marks a record as permanently replaced or removed, which saves compaction a key lookup. Not every dead record is
+    /// marked.
+    /// </summary>
     public void MarkDead(int offset)
     {
         if (IsResident || !_marksOnlyInMemory)
@@ -227,28 +250,33 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
             _dead.Drop();
     }
 
-    /// <summary>A change of the record at the offset is near.</summary>
+    /// <summary>Prefetches the dead mark of a record that is about to be replaced.</summary>
     public void PrefetchMarks(int offset) => _dead.Prefetch(offset);
 
     public bool IsKnownDead(int offset) => _dead.IsMarked(offset);
 
-    /// <summary>Of live records, at most, that may as well be read from disk.</summary>
+    /// <summary>
+    /// An upper bound on the live bytes that are not worth keeping in memory, such as chunks of large values.
+    /// </summary>
     public long SeldomReadBytes { get; set; }
 
-    /// <summary>Nearly all that lives in it is.</summary>
+    /// <summary>Whether <see cref="SeldomReadBytes"/> accounts for nearly all live data.</summary>
     public bool IsSeldomRead => SeldomReadBytes > LiveBytes - (LiveBytes / 64);
 
-    /// <summary>It has so many bytes of records that nobody reads in memory.</summary>
+    /// <summary>Accounts for records that will never be read from this segment's memory.</summary>
     public void AddUnread(long bytes) => (Unread ??= new UnreadRecords()).Add(bytes);
 
-    /// <summary>The segment is gone.</summary>
+    /// <summary>Frees the mark bitmaps when the segment is removed.</summary>
     public void ClearMarks()
     {
         _touched.Clear();
         _dead.Clear();
     }
 
-    /// <summary>Pins the file for one read outside the lock. False: the segment is gone; every record of it lies elsewhere now.</summary>
+    /// <summary>
+    /// Pins the file for one read outside the lock. Returns false if the segment has been retired, in which case its
+    /// live records have moved.
+    /// </summary>
     public bool TryEnterRead()
     {
         int readers;
@@ -263,6 +291,6 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public void ExitRead() => Interlocked.Decrement(ref _readers);
 
-    /// <summary>Shuts the file to readers for good. False: one is reading; try again later.</summary>
+    /// <summary>Permanently closes the file to readers. Returns false if a read is in progress; retry later.</summary>
     public bool TryRetireFile() => Interlocked.CompareExchange(ref _readers, Retired, 0) is 0 or Retired;
 }

@@ -2,12 +2,13 @@ using Torc.Storage.Disk;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>What is done to segment files outside the lock.</summary>
+/// <summary>I/O on segment files, which runs outside the shard's lock.</summary>
 internal static class SegmentFile
 {
     /// <summary>
-    /// Makes the file of a segment, out of a spare one when there is one, with its header synced: it may become active at any time. A
-    /// crash on the way leaves a spare, an empty or a misnamed segment, which recovery tells apart by name and header.
+    /// Creates a segment's file, reusing a spare file if one is given, and syncs its header so that the segment can
+    /// become active at any time. A crash can leave a spare file, an empty segment or a segment with a stale header,
+    /// which recovery distinguishes by name and header.
     /// </summary>
     public static DiskOutcome Prepare(IDisk disk, string? spare, in SegmentHeader header, out IDiskFile? file)
     {
@@ -38,7 +39,10 @@ internal static class SegmentFile
         return written;
     }
 
-    /// <summary>Makes a file of a segment's size. Zeros are written ahead only where each flush group is synced: there they pay for themselves.</summary>
+    /// <summary>
+    /// Creates a segment-sized file. It is filled with zeros only if every flush is synced, because only then do the
+    /// faster syncs outweigh the cost.
+    /// </summary>
     public static DiskOutcome Make(IDisk disk, string name, long length, Durability durability, out IDiskFile? file) =>
         durability == Durability.Always ? disk.Create(name, length, out file) : disk.Allocate(name, length, out file);
 

@@ -3,18 +3,18 @@ using Torc.Base;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>What the first bytes of a segment file are.</summary>
+/// <summary>The result of parsing the header of a segment file.</summary>
 internal enum SegmentHeaderState
 {
     Valid,
 
-    /// <summary>All zero: the file was made and its header not yet written.</summary>
+    /// <summary>All zeros: the file was created, but its header was not written yet.</summary>
     Empty,
 
     /// <summary>A valid header of a format that this version does not know.</summary>
     OtherFormat,
 
-    /// <summary>Anything else.</summary>
+    /// <summary>The header is corrupt, or the file is not a segment.</summary>
     Bad,
 }
 
@@ -27,17 +27,18 @@ internal enum SegmentHeaderState
 ///   |          |  u32   |  u32   |   i64    |      i32      |     i32     | i64 |     u8     | x7 |      i64       |  u64   |
 ///   +----------+--------+--------+----------+---------------+-------------+-----+------------+----+----------------+--------+
 /// </code>
-/// The checksum covers all 64 bytes but itself. Every format keeps the first 16 bytes and the checksum's range, so that any version can
-/// tell "newer than I am" from "damaged". <c>run</c> is the sequence of the first segment that the same process run made. The header says what other logs put into a
-/// start record: run and durability are synced before the run's first record.
-/// <c>durable offset</c> is what was durable when the segment was prepared. <c>log id</c> is the same in all segments of a shard.
+/// The checksum covers all other bytes of the header. Every format keeps the first 16 bytes and the checksum's range,
+/// so that any version can distinguish a newer format from corruption. <c>run</c> identifies the process run by the
+/// sequence of the first segment that it created. The run and its durability setting are synced before the run's first
+/// record, so the log needs no start record. <c>durable offset</c> is the log's durable offset when the segment was
+/// prepared. <c>log id</c> is the same in all segments of a shard.
 /// </summary>
 internal readonly record struct SegmentHeader(
     long Sequence, int SegmentBytes, int ShardIndex, long Run, Durability Durability, long DurableOffset, ulong LogId, uint Format = SegmentHeader.FormatMax)
 {
     public const int Bytes = 64;
 
-    /// <summary>The format of segments without edits, which the first version reads.</summary>
+    /// <summary>The format without edit records (partial row updates), which Torc's first version can read.</summary>
     public const uint WithoutEdits = 1;
 
     public const uint FormatMax = 2;
@@ -73,7 +74,8 @@ internal readonly record struct SegmentHeader(
         header = new SegmentHeader(
             BinaryPrimitives.ReadInt64LittleEndian(from[16..]), BinaryPrimitives.ReadInt32LittleEndian(from[24..]),
             BinaryPrimitives.ReadInt32LittleEndian(from[28..]), BinaryPrimitives.ReadInt64LittleEndian(from[32..]),
-            (Durability)from[40], BinaryPrimitives.ReadInt64LittleEndian(from[48..]), BinaryPrimitives.ReadUInt64LittleEndian(from[56..]), BinaryPrimitives.ReadUInt32LittleEndian(from[8..]));
+            (Durability)from[40], BinaryPrimitives.ReadInt64LittleEndian(from[48..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(from[56..]), BinaryPrimitives.ReadUInt32LittleEndian(from[8..]));
         return SegmentHeaderState.Valid;
     }
 

@@ -7,26 +7,31 @@ using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>What recovery needs to know of one put, forget or drop record.</summary>
+/// <summary>
+/// The metadata that recovery needs for a put, forget (remove key) or drop (remove partition) record.
+/// </summary>
 internal readonly record struct IndexEntry(
-    ulong Hash, Unsigned128 Version, int Offset, int KeyLength, int RowLength, RecordKind Kind, RecordFlags Flags, byte Keyspace, ushort Partition, int KeyStart)
+    ulong Hash, Unsigned128 Version, int Offset, int KeyLength, int RowLength, RecordKind Kind, RecordFlags Flags,
+    byte Keyspace, ushort Partition, int KeyStart)
 {
     public int Size => (int)RecordCodec.SizeOf(KeyLength, RowLength);
 }
 
 /// <summary>
-/// The records of one segment without their rows, in order of place; on disk it is the segment's hint file, little-endian:
+/// Lists the records of a segment in offset order, without their rows. It is stored as the segment's hint file,
+/// little-endian:
 /// <code>
 ///   0          8        12       16         24       32    36        40          44        48             56         60   64
 ///   +----------+--------+--------+----------+--------+-----+---------+-----------+---------+--------------+----------+----+---------+------+
-///   | TORCHINT | format | CRC32C | sequence | log id | end | entries | key bytes | control | named offset | body CRC | 0  | entries | keys |
+///   | TORCHINT | format | CRC32C | sequence | log id | end | entries | key bytes | control |   durable    | body CRC | 0  | entries | keys |
 ///   |          |  u32   |  u32   |   i64    |  u64   | u32 |   u32   |    u32    |   u32   |     i64      |   u32    | x4 | 44 each |      |
 ///   +----------+--------+--------+----------+--------+-----+---------+-----------+---------+--------------+----------+----+---------+------+
 ///   entry:  hash u64 | version 16 bytes | offset / 8 u32 | row bytes u32 | key bytes u24, kind u8 | flags u8 | keyspace u8 | partition u16 | key start u32
 /// </code>
-/// <c>end</c> is where the segment's records end, <c>control</c> counts forget and drop records, <c>named offset</c> is the highest durable offset
-/// that a mark of the segment names. A hint file that is missing, torn, or of another segment is made again from the segment; so it is never synced.
-/// It is believed only for a segment that lies wholly below the durable offset: above it, the segment itself may be torn.
+/// <c>end</c> is where the segment's records end, <c>control</c> counts forget and drop records, and <c>durable</c> is
+/// the highest durable offset in the segment's marker records. A hint file is never synced, because it is rebuilt if it
+/// is missing, torn or from another segment. It is trusted only if the whole segment is below the log's durable offset,
+/// since the segment itself could otherwise be torn.
 /// </summary>
 internal sealed unsafe class SegmentIndex : IDisposable
 {
@@ -66,7 +71,10 @@ internal sealed unsafe class SegmentIndex : IDisposable
         }
     }
 
-    /// <summary>Takes over the bytes of a hint file. Null, and they still are the caller's: they are not the valid hint of that segment.</summary>
+    /// <summary>
+    /// Validates a hint file and takes ownership of its buffer. Returns null if it is not valid for this segment, and
+    /// the caller then still owns the buffer.
+    /// </summary>
     public static SegmentIndex? TryDecode(NativeBuffer file, ulong logId, long sequence, int segmentBytes)
     {
         ReadOnlySpan<byte> bytes = file.Span;
@@ -83,7 +91,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
         return new SegmentIndex(file);
     }
 
-    /// <summary>Reads a hint file; null when there is none that can be believed.</summary>
+    /// <summary>Reads a hint file. Returns null if it is unreadable or invalid.</summary>
     public static SegmentIndex? TryRead(IDisk disk, string name, long length, ulong logId, long sequence, int segmentBytes)
     {
         if (length is < HeaderBytes or > int.MaxValue)
@@ -108,10 +116,10 @@ internal sealed unsafe class SegmentIndex : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>The same as the indexer gives, where they lie.</summary>
+    /// <summary>The entries in their raw layout, for access without decoding or copying.</summary>
     public ReadOnlySpan<IndexRecord> Records => MemoryMarshal.Cast<byte, IndexRecord>(_file.Span.Slice(HeaderBytes, Count * EntryBytes));
 
-    /// <summary>Valid until disposed.</summary>
+    /// <summary>Returns a pointer to an entry's key, which is valid until the index is disposed.</summary>
     public byte* KeyPointer(in IndexRecord record)
     {
         Check.That(record.KeyStart >= 0 && record.KeyStart + (long)record.KeyLength <= _file.Length - _keysStart);
@@ -120,7 +128,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
 
     public ReadOnlySpan<byte> Key(in IndexEntry entry) => _file.Span.Slice(_keysStart + entry.KeyStart, entry.KeyLength);
 
-    /// <summary>Forgets the records at or after an offset: the torn tail.</summary>
+    /// <summary>Drops the entries at or after an offset, to remove a torn tail.</summary>
     public void CutAt(int offset)
     {
         while (Count > 0 && OffsetOf(Count - 1) >= offset)

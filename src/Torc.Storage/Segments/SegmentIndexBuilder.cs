@@ -5,7 +5,7 @@ using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
 
-/// <summary>Collects a <see cref="SegmentIndex"/> from the records of a segment, in order of place.</summary>
+/// <summary>Builds a <see cref="SegmentIndex"/> from the records of a segment, in offset order.</summary>
 internal sealed class SegmentIndexBuilder : IDisposable
 {
     private const int FirstBytes = 64 << 10;

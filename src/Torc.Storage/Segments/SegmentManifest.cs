@@ -4,9 +4,12 @@ using Torc.Storage.Disk;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The file that names the segments of a log, so that one that somebody took away is missed: compaction takes segments out of the middle of a log, and nothing else tells those from others.
-/// <code>| magic "TORCROST" | format u32 | log id u64 | count u32 | sequence i64, as many | crc32c u32 |</code>
-/// Replaced whole after a segment was made, and before one goes. Where there is no room for that it stays as it was: a segment more is nothing, one that is missing is damage, which does no harm to a copy that others have too.
+/// The file that lists a log's segments, so that recovery detects a missing segment. Gaps in the sequence numbers prove
+/// nothing, because compaction also removes segments from the middle of the log.
+/// <code>| magic "TORCROST" | format u32 | log id u64 | count u32 | count x sequence i64 | crc32c u32 |</code>
+/// The file is replaced atomically after a segment is created and before a segment is deleted. If the disk is full, the
+/// old file remains. That is safe: an unlisted segment is harmless, and a missing segment is reported as damage, which
+/// is repaired from the other replicas.
 /// </summary>
 internal sealed class SegmentManifest
 {
@@ -21,8 +24,9 @@ internal sealed class SegmentManifest
     public IReadOnlyList<long> Sequences => _sequences;
 
     /// <summary>
-    /// Null when there is no such file, as beside a log of before there were any, or when it is damaged, or of another log than <paramref name="logId"/>: then
-    /// <paramref name="problem"/> says so. Null: of whatever log.
+    /// Reads the manifest. Returns null if the file does not exist, as in logs from older versions. Also returns null,
+    /// and sets <paramref name="problem"/>, if the file is damaged or belongs to another log. A null
+    /// <paramref name="logId"/> accepts any log.
     /// </summary>
     public static SegmentManifest? Read(IDisk disk, string name, ulong? logId, out string problem)
     {
@@ -49,7 +53,7 @@ internal sealed class SegmentManifest
         return ReplacedFile.Write(disk, FileName, bytes.Written);
     }
 
-    /// <summary>Those that it names and that are not there.</summary>
+    /// <summary>Returns the sequences that are listed in the manifest but not present.</summary>
     public IEnumerable<long> MissingOf(IEnumerable<long> present) => _sequences.Except(present).Order();
 
     private bool TryDecode(ReadOnlySpan<byte> bytes)

@@ -3,8 +3,9 @@ using Torc.Storage.Log;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The segments that are not in use yet: the next one, ready to become active, and the reserve of spare files. Ordinary puts may
-/// take the next segment only while the reserve is whole, deletes while half of it is: so compaction always finds space.
+/// Holds the segments that are not in use yet: the next active segment, and a reserve of spare files. Ordinary puts may
+/// take the next segment only while the reserve is full, and deletes while it is at least half full, so that compaction
+/// always has space.
 /// </summary>
 internal sealed class SegmentSupply(int reservedSegments)
 {
@@ -12,33 +13,36 @@ internal sealed class SegmentSupply(int reservedSegments)
     private int _requestedSpares; // for a reservation that needs more than the usual supply
     private bool _wasRequestRefused;
 
-    /// <summary>Prepared: file, header, memory.</summary>
+    /// <summary>The next active segment, with its file, header and memory already prepared.</summary>
     public Segment? Next { get; set; }
 
-    /// <summary>Segments are made in the format that has edits of rows.</summary>
+    /// <summary>Whether new segments use the format that supports edit records (partial row updates).</summary>
     public bool TakesEdits { get; set; }
 
-    /// <summary>The last attempt to take space from the disk failed.</summary>
+    /// <summary>Whether the last attempt to allocate disk space failed.</summary>
     public bool IsDiskFull { get; set; }
 
     public int SpareCount => _spares.Count;
 
     public bool IsReserveWhole => _spares.Count >= reservedSegments;
 
-    /// <summary>The least use that may take the next segment now.</summary>
+    /// <summary>The lowest-priority kind of append that may take the next segment now.</summary>
     public AppendUse LeastUse =>
         IsReserveWhole ? AppendUse.Put : _spares.Count >= reservedSegments / 2 ? AppendUse.Delete : AppendUse.Compaction;
 
-    /// <summary>One more than the reserve, so that the next segment seldom waits for zeros to be written.</summary>
+    /// <summary>
+    /// Whether another spare file should be created. The supply keeps one more than the reserve, so that the next
+    /// segment rarely has to wait for a file to be filled with zeros.
+    /// </summary>
     public bool WantsSpare => _spares.Count <= reservedSegments || _spares.Count < _requestedSpares;
 
     /// <summary>
-    /// One more spare may come from a removed segment. While segments come and go, the next one is then made of the last, whose pages the system still has in memory.
-    /// No file is made, filled or deleted.
+    /// Whether the file of a removed segment should become a spare. In a steady state, each new segment then reuses the
+    /// last removed file, which is still in the page cache, and no file is created, zeroed or deleted.
     /// </summary>
     public bool TakesRemoved => _spares.Count <= reservedSegments + 1;
 
-    /// <summary>How many more segments a use may take without new space from the disk.</summary>
+    /// <summary>The number of segments that this kind of append may still take without allocating disk space.</summary>
     public int SegmentsFor(AppendUse use)
     {
         int kept = use switch
@@ -50,7 +54,7 @@ internal sealed class SegmentSupply(int reservedSegments)
         return Math.Max(0, _spares.Count + (Next is null ? 0 : 1) - kept);
     }
 
-    /// <summary>Asks maintenance for more spare files. False: the disk had no space for them.</summary>
+    /// <summary>Asks maintenance for more spare files. Returns false if the disk had no space for them.</summary>
     public bool TryRequestSpares(int count)
     {
         bool isRefused = IsDiskFull || _wasRequestRefused;
@@ -60,7 +64,10 @@ internal sealed class SegmentSupply(int reservedSegments)
         return !isRefused;
     }
 
-    /// <summary>The disk only counts as full if the usual supply is short: smaller writes may still fit.</summary>
+    /// <summary>
+    /// Handles a failure to create a spare file. The disk counts as full only if the normal supply is short, because
+    /// smaller writes may still fit.
+    /// </summary>
     public void OnSpareRefused()
     {
         IsDiskFull |= _spares.Count <= reservedSegments;

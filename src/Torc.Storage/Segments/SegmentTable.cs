@@ -7,9 +7,11 @@ using Torc.Storage.Records;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The segments of a log, by slot and in order, and the memory of the resident ones. An address is slot and offset:
+/// Holds a log's segments, by slot and in log order, and the memory of the resident segments. A record's address
+/// consists of a slot and an offset:
 /// <code>address (40 bits, units of 8 bytes) = slot &lt;&lt; (log2(segment bytes) - 3) | offset / 8</code>
-/// so that it stays small for any age of the log; a slot is used again only after no directory entry names it.
+/// Addresses therefore stay small however old the log is. A slot is reused only when no key directory entry points to
+/// it.
 /// </summary>
 internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 {
@@ -45,7 +47,10 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<Segment> Ordered => _ordered;
 
-    /// <summary>Sequences of segments that should be there and are not: on the roster until what follows from that is on disk.</summary>
+    /// <summary>
+    /// The sequences of the segments that recovery found missing. They stay in the segment manifest until the
+    /// consequences of the loss are durable.
+    /// </summary>
     public List<long> Missing { get; } = [];
 
     public int MemorySlotsInUse => _memory.SlotsInUse;
@@ -53,13 +58,13 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// <summary>Bytes of the records, dead ones included, that resident segments hold.</summary>
     public long HeldBytes { get; private set; }
 
-    /// <summary>Those of them that large rows take.</summary>
+    /// <summary>The part of <see cref="HeldBytes"/> that large rows use.</summary>
     public long LargeBytes { get; private set; }
 
-    /// <summary>Pages are taken as little ahead of the log's end as can be.</summary>
+    /// <summary>Whether to prefault as few pages as possible ahead of the log's tail.</summary>
     public bool PopulatesLittle { get; set; }
 
-    /// <summary>Pages are taken so many bytes at a time.</summary>
+    /// <summary>The number of bytes that are prefaulted at a time.</summary>
     public int PopulatedBytes => Math.Min(SegmentBytes, PopulatesLittle ? (int)NativeArena.HugePageBytes : PopulatedBytesMax);
 
     public bool HasFreeSlot => _freeSlots.Count > 0 || _slotsSeen < SlotsMax;
@@ -74,7 +79,9 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         return segment;
     }
 
-    /// <summary>Gives addresses to memory that is no part of the log, and stays the caller's.</summary>
+    /// <summary>
+    /// Adds a pseudo-segment, which gives addresses to memory outside the log. The caller still owns the memory.
+    /// </summary>
     public Segment AddLoose(byte* memory)
     {
         var segment = new Segment(0, SegmentBytes, TakeSlot()) { IsLoose = true };
@@ -82,7 +89,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         return _bySlot[segment.Slot] = segment;
     }
 
-    /// <summary>No directory entry names it any more.</summary>
+    /// <summary>Removes a pseudo-segment. No key directory entry may still point to it.</summary>
     public void RemoveLoose(Segment segment)
     {
         Check.That(segment.IsLoose && _bySlot[segment.Slot] == segment);
@@ -101,7 +108,9 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         _ordered.Remove(segment);
     }
 
-    /// <summary>What the roster is to say when one segment is made, or goes.</summary>
+    /// <summary>
+    /// Returns the sequences that the segment manifest must list after a segment is added or removed.
+    /// </summary>
     public long[] Roster(long with = 0, Segment? without = null)
     {
         var sequences = new List<long>(Missing);
@@ -138,7 +147,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         return segment.Memory + offset;
     }
 
-    /// <summary>Asks for the lines where a record's header and a usual key are.</summary>
+    /// <summary>Prefetches the cache lines that hold a record's header and a key of typical length.</summary>
     public void PrefetchKey(long address)
     {
         Segment segment = At(address, out int offset);
@@ -154,26 +163,26 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 
     public Span<byte> MemoryOf(int memorySlot) => _memory.Span(memorySlot, 0, SegmentBytes);
 
-    /// <summary>Takes the page faults of a part of a rented slot outside the lock.</summary>
+    /// <summary>Prefaults a range of a rented memory slot. Called outside the lock.</summary>
     public void PopulateMemory(int memorySlot, int offset, int bytes) => _memory.Populate(memorySlot, offset, bytes);
 
-    /// <summary>Memory slots whose last segment was let go and that still hold its pages.</summary>
+    /// <summary>The number of unused memory slots whose pages have not been returned to the OS.</summary>
     public int IdleMemorySlots => _memory.SlotsIdle;
 
     public bool TryRentIdleMemory(out int memorySlot) => _memory.TryRentIdle(out memorySlot);
 
     public void DiscardMemory(int memorySlot) => _memory.Discard(memorySlot);
 
-    /// <summary>Something was appended to a resident segment.</summary>
+    /// <summary>Accounts for bytes appended to a resident segment.</summary>
     public void NoteAppended(int bytes) => HeldBytes += bytes;
 
-    /// <summary>Rows that are kept beside the segments take more, or less.</summary>
+    /// <summary>Accounts for a change in the size of the large rows, which are stored outside the segments.</summary>
     public void NoteLarge(long bytes) => (HeldBytes, LargeBytes) = (HeldBytes + bytes, LargeBytes + bytes);
 
-    /// <summary>A segment is being read into memory, or is no more.</summary>
+    /// <summary>Accounts for a segment that is being loaded. The amount is negative when the load ends.</summary>
     public void NoteLoading(long bytes) => HeldBytes += bytes;
 
-    /// <summary>Of <see cref="HeldBytes"/>, at least.</summary>
+    /// <summary>Returns a lower bound on the part of <see cref="HeldBytes"/> that dead records use.</summary>
     public long CountDeadBytes()
     {
         long bytes = 0;
@@ -192,7 +201,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
             segment.LimitMarks(isLimited);
     }
 
-    /// <summary>No record of a resident segment is needed in memory before the one at an offset.</summary>
+    /// <summary>Notes that a resident segment's records before an offset are no longer needed in memory.</summary>
     public void Pass(Segment segment, int before)
     {
         if (before <= segment.FirstHeld)
@@ -202,8 +211,8 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     }
 
     /// <summary>
-    /// The whole pages of what was passed may go, up to the offset that it gives, by <see cref="DiscardPart"/>.
-    /// So a segment can be copied with little more memory than it has.
+    /// Marks the whole pages in the swept part of a segment as released, and returns their end offset for
+    /// <see cref="DiscardPart"/>. This lets a segment be compacted with little extra memory.
     /// </summary>
     public int GiveBack(Segment segment) => segment.GivenBack = segment.Passed & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
 

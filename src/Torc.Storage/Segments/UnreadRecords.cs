@@ -1,28 +1,33 @@
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// Records of a segment that nobody reads in its memory: edits, and rows that are kept in another form. Recovery and compaction read them from the file. Where many of them follow one another
-/// their memory goes back to the system (<see cref="Maintenance.UnreadMemory"/>) and leaves a void.
+/// Tracks the records that are never read from a segment's memory: edit records, and rows that are held elsewhere in
+/// another form. Recovery and compaction read them from the file. The memory of a long run of such records is returned
+/// to the OS (<see cref="Maintenance.UnreadMemory"/>), which leaves a hole.
 /// </summary>
 internal sealed class UnreadRecords
 {
     private List<(int From, int To)> _voids = [];
     private long _bytes, _bytesSeen;
 
-    /// <summary>Between two records each, in order.</summary>
+    /// <summary>The holes in offset order. Each begins and ends at a record boundary.</summary>
     public IReadOnlyList<(int From, int To)> Voids => _voids;
 
-    /// <summary>Bytes that came since the voids were made.</summary>
+    /// <summary>The bytes added since the holes were last computed.</summary>
     public long NewBytes => _bytes - _bytesSeen;
 
     public void Add(long bytes) => _bytes += bytes;
 
     public void Leave(List<(int From, int To)> voids, long bytesSeen) => (_voids, _bytesSeen) = (voids, _bytesSeen + bytesSeen);
 
-    /// <summary>The segment has left memory; when it is there again all of it is.</summary>
+    /// <summary>
+    /// Resets the holes when the segment leaves memory, because a segment is always reloaded in full.
+    /// </summary>
     public void Clear() => (_voids, _bytesSeen) = ([], 0);
 
-    /// <summary>Where a void ends that begins at an offset; the offset, when none does.</summary>
+    /// <summary>
+    /// Returns the end of the hole that begins at an offset, or the offset itself if no hole begins there.
+    /// </summary>
     public int EndOfVoidAt(int offset)
     {
         foreach ((int from, int to) in _voids)

@@ -5,12 +5,15 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Backups;
 
-/// <summary>TORC.BACKUP as any Redis client sends it.</summary>
+/// <summary>Test helpers that send TORC.BACKUP commands as an ordinary Redis client.</summary>
 internal static class BackupClient
 {
     internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    /// <summary>Small segments, which compaction removes within a test, and nodes that look at the place often.</summary>
+    /// <summary>
+    /// Options for fast tests: small segments, which compaction removes during a test, and frequent polling of the
+    /// backup destination.
+    /// </summary>
     internal static string[] Quick { get; } = ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
 
     internal static RespValue Backup(this TorcNode node, params string[] words)
@@ -25,7 +28,7 @@ internal static class BackupClient
 
     internal static RespValue Listed(this TorcNode node, string id) => node.Backup("LIST", id).Items[0];
 
-    /// <summary>The backup, once it has ended.</summary>
+    /// <summary>Waits for a backup to end, and returns its entry in the backup list.</summary>
     internal static RespValue Await(this TorcNode node, string id)
     {
         node.Until($"the end of backup {id}", () => node.Listed(id)["ended_ms"]!.Integer > 0);
@@ -40,7 +43,7 @@ internal static class BackupClient
         client.Text("CONFIG", "SET", setting, value).ShouldBe("OK");
     }
 
-    /// <summary>Replaces all that the node's cluster holds by <c>torc restore</c>, and reads the keys.</summary>
+    /// <summary>Empties the node's cluster, runs <c>torc restore</c>, and verifies the keys.</summary>
     internal static void RestoreAndCheck(this TorcNode node, string[] source, params KnownKeys[] keys)
     {
         using RespClient client = node.Connect();

@@ -8,7 +8,10 @@ using Torc.Tests.Server.Services.Backups;
 
 namespace Torc.SystemTests.Backups;
 
-/// <summary>Backups of real nodes that die, and to places that fail. <c>TORC_NIGHTLY=1</c> kills all nodes, and in more backups.</summary>
+/// <summary>
+/// Tests backups while real nodes are killed or the destination fails. <c>TORC_NIGHTLY=1</c> runs more rounds and kills
+/// all nodes.
+/// </summary>
 public sealed class BackupTests
 {
     private const string Pace = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", Ids = @"\d{8}T[\d.]+Z";
@@ -32,7 +35,7 @@ public sealed class BackupTests
         }
         TorcNode[] left = [.. cluster.Nodes.Where(static node => node.IsRunning)];
 
-        // Both go on with the schedule, and remove what is older than is kept.
+        // The two surviving nodes continue the schedule, and remove backups older than the retention period.
         string before = left[0].Backup("LIST").Items[^1]["id"]!.Text;
         left[0].Backup("SCHEDULE", "1s");
         left[0].Backup("KEEP", "1s");
@@ -48,11 +51,13 @@ public sealed class BackupTests
         using var server = new S3StandIn();
         using var secrets = new TemporaryDirectory();
         File.WriteAllText(secrets.Sub("keys"), new string('7', 64));
-        File.WriteAllLines(secrets.Sub("torc.conf"), [.. server.Settings.Select(static setting => $"{setting.Key} = {setting.Value}"), $"encryption-key-file = {secrets.Sub("keys")}"]);
+        File.WriteAllLines(secrets.Sub("torc.conf"),
+            [.. server.Settings.Select(static setting => $"{setting.Key} = {setting.Value}"),
+            $"encryption-key-file = {secrets.Sub("keys")}"]);
         string config = $"--config={secrets.Sub("torc.conf")}";
         using TorcCluster cluster = TorcCluster.Start(1, [config, "--backup-held-bytes-max=2mb", "--durability=everysec", .. BackupClient.Quick]);
         (TorcNode node, KnownKeys keys, KnownKeys later) = (cluster[0], new KnownKeys("user", 1_000, 1_000), new KnownKeys("later", 100, 100));
-        node.Until("the place", () => node.Status("archive").Text == "off");
+        node.Until("the destination", () => node.Status("archive").Text == "off");
         node.Backup("ARCHIVE", "ON");
         keys.Write(node);
         Archived(node);
@@ -65,7 +70,7 @@ public sealed class BackupTests
             return node.Status("problem").Text.Contains("the archive has a gap", StringComparison.Ordinal);
         });
         server.IsDown = false;
-        node.Until("the archive to begin anew", () => node.Status("problem").Text.Length == 0);
+        node.Until("the archive to restart", () => node.Status("problem").Text.Length == 0);
         long moment = Archived(node);
         node.Backup("MOMENTS").Items.Count.ShouldBe(2);
         node.Get("/metrics").ShouldContain("torc_backup_archive_gaps_total 1");
@@ -92,7 +97,7 @@ public sealed class BackupTests
         client.Text("CONFIG", "SET", "backup-place", cluster[0].Directory)!.ShouldContain("immutable");
     }
 
-    /// <summary>A moment after all writes so far, which the node's archive has.</summary>
+    /// <summary>Waits until the node has archived all writes so far, and returns a point in time after them.</summary>
     private static long Archived(TorcNode node)
     {
         node.Until("the archive's base", () => node.Status("archived_until_ms").Integer > 0);
@@ -101,11 +106,12 @@ public sealed class BackupTests
         return moment;
     }
 
+    /// <summary>Runs the commands of docs/operations/backup.md, and compares their output with the page.</summary>
     private static void TakeThePage(PageTerminal terminal, TorcCluster cluster)
     {
         terminal.Take("backup.md", "torc backup take", varies: Ids);
 
-        // The next backup sends little, and again what the place has lost.
+        // Later backups are incremental, but upload files again that were damaged at the destination.
         RespValue second = cluster[1].Await(cluster[1].Backup("TAKE").Text);
         second["sent_bytes"]!.Integer.ShouldBeLessThan(second["bytes"]!.Integer / 10);
         terminal.Take("backup.md", "torc backup list", varies: Ids);
@@ -114,7 +120,7 @@ public sealed class BackupTests
         File.WriteAllBytes(piece.FullName, new byte[piece.Length]);
         terminal.Run("torc backup verify", exitCode: 1).ShouldContain($"{piece.Name} is damaged");
         foreach (TorcNode node in cluster.Nodes)
-            node.Until("word of the damage", () => node.Status("problem").Text.Contains("is damaged", StringComparison.Ordinal));
+            node.Until("the damage report", () => node.Status("problem").Text.Contains("is damaged", StringComparison.Ordinal));
         cluster[0].Await(cluster[0].Backup("TAKE").Text)["sent_bytes"]!.Integer.ShouldBeGreaterThanOrEqualTo(piece.Length);
 
         terminal.Take("backup.md", "torc backup schedule");
@@ -126,7 +132,8 @@ public sealed class BackupTests
         cluster[0].Backup("ARCHIVE", "OFF");
         cluster[0].Backup("SCHEDULE", "OFF");
         foreach (TorcNode node in cluster.Nodes)
-            node.Until("rest", () => node.Backup("STATUS") is var status && status["archived_until_ms"]!.Integer == 0 && status["under_way"]!.Text.Length == 0);
+            node.Until("backups to be idle", () => node.Backup("STATUS") is var status
+                && status["archived_until_ms"]!.Integer == 0 && status["under_way"]!.Text.Length == 0);
 
         using RespClient client = cluster[0].Connect();
         client.Text("TORC.BACKUP", "REMOVE", "../policy").ShouldStartWith("ERR there is no backup with this ID");
@@ -135,14 +142,17 @@ public sealed class BackupTests
         client.Text("TORC.BACKUP", "TAKE").ShouldStartWith("NOPERM");
     }
 
-    /// <summary>Nodes are killed while they send and come back, and then one is killed and does not.</summary>
+    /// <summary>
+    /// Kills and restarts nodes during their uploads, and then kills one node for the rest of the backup.
+    /// </summary>
     private static void KillInTheMiddle(TorcCluster cluster, KnownKeys keys, int victim, bool comesBack)
     {
         (TorcNode dying, TorcNode other) = (cluster[victim], cluster[(victim + 1) % 3]);
         keys.Write(other);
         Array.ForEach(cluster.Nodes, static node => node.Set(Pace, Slow));
         string id = other.Backup("TAKE").Text;
-        other.Until("all to be at work", () => other.Listed(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
+        other.Until("all nodes to be uploading",
+            () => other.Listed(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
         other.Listed(id)["state"]!.Text.ShouldBe("under way");
         TorcNode[] killed = IsNightly ? cluster.Nodes : [other];
         Parallel.ForEach(killed, static node => node.Kill());

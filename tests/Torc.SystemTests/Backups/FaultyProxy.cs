@@ -22,7 +22,7 @@ internal enum ProxyFault
     Truncate,
 }
 
-/// <summary>An HTTP proxy on loopback in front of an S3 server on loopback, which spoils chosen requests.</summary>
+/// <summary>An HTTP proxy in front of a local S3 server, which injects faults into chosen requests.</summary>
 internal sealed class FaultyProxy : IDisposable
 {
     private const string SlowDown = "<Error><Code>SlowDown</Code><Message>Reduce your request rate.</Message></Error>";
@@ -43,7 +43,7 @@ internal sealed class FaultyProxy : IDisposable
 
     internal int Port => new Uri(_web.Urls.Single()).Port;
 
-    /// <summary>Chooses the fault for a request, given as its method, path and query. From any thread.</summary>
+    /// <summary>Chooses the fault for a request, given as its method, path and query. Called on any thread.</summary>
     internal Func<string, ProxyFault> Choose { get; set; } = static _ => ProxyFault.None;
 
     internal ConcurrentQueue<(string Request, ProxyFault Fault)> Log { get; } = new();

@@ -41,7 +41,7 @@ internal sealed class MinioServer : IDisposable
 
     internal int Port { get; } = FreePorts.Take();
 
-    /// <summary>The options that lead a node or a restore to the bucket, by way of a port on loopback.</summary>
+    /// <summary>Returns the options that point a node or a restore at the bucket through a loopback port.</summary>
     internal static string[] OptionsFor(int port) =>
     [
         $"--backup-place=s3://{Bucket}/torc", $"--backup-s3-endpoint=http://127.0.0.1:{port}",

@@ -116,7 +116,7 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         _keys.Write(source[1]);
         long momentMs = ArchiveLaterKeys(source);
 
-        // The end of a backup makes each node sweep, and the new ones store their index.
+        // After a backup, each node cleans up the destination, and the newer nodes store their archive index.
         source[0].Await(source[0].Backup("TAKE").Text)["state"]!.Text.ShouldBe("complete");
         source[1].Until("the indexes", () => minio.Count("archive-index.json") == 2);
         string[] Starts(TorcNode node) =>

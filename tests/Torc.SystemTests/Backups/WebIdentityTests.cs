@@ -11,7 +11,7 @@ public sealed class WebIdentityTests
     [SystemFact]
     public void The_role_of_a_pod_gives_access_to_the_bucket() => Check("dotnet", TorcProcess.Executable);
 
-    /// <summary>Every address that the AWS library could use is the stand-in's, its proxy included.</summary>
+    /// <summary>Runs the check with every AWS endpoint, and the HTTP proxy, pointed at the fake S3 server.</summary>
     internal static void Check(params string[] program)
     {
         using var server = new S3StandIn();

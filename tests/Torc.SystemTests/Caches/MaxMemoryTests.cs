@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Caches;
 
-/// <summary>A real process keeps to <c>maxmemory</c>, as the system counts its memory.</summary>
+/// <summary>Tests that a real process stays within <c>maxmemory</c>, as measured by the operating system.</summary>
 public sealed class MaxMemoryTests
 {
     private const int Pipeline = 100;
@@ -22,7 +22,7 @@ public sealed class MaxMemoryTests
         Figure(client, "evicted_keys").ShouldBe(0);
 
         client.Text("CONFIG", "SET", "maxmemory-policy", "ALLKEYS-LFU").ShouldBe("OK");
-        Wait.Until("the policy to count", () => client.Call("SET", "first", Value).Text == "OK");
+        Wait.Until("the policy to take effect", () => client.Call("SET", "first", Value).Text == "OK");
         Write(client, "taken", Limit).ShouldBe(["OK"]);
         ShouldComeTo(cluster[0], Limit);
         Figure(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length / 2);
@@ -70,7 +70,7 @@ public sealed class MaxMemoryTests
         Wait.Until("the warning", () => cluster[0].Process.Errors.Contains("To give the whole limit to keys and values"));
     }
 
-    /// <summary>The replies that came.</summary>
+    /// <summary>Writes values of the given total size, and returns the distinct replies.</summary>
     private static HashSet<string> Write(RespClient client, string prefix, long bytes)
     {
         var replies = new HashSet<string>();

@@ -3,7 +3,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>BullMQ keeps its jobs on three nodes; its queues and workers use a different one each. The checks are in <c>node/bullmq.js</c>.</summary>
+/// <summary>
+/// Runs BullMQ on three nodes, with its queues and workers connected to different nodes. The checks are in
+/// <c>node/bullmq.js</c>.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class JobQueueTests(SharedCluster shared)

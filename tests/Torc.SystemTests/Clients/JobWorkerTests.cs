@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Celery and Sidekiq, each with a worker process on one node and callers on two: groups of jobs, jobs for later, jobs that fail first.</summary>
+/// <summary>
+/// Runs Celery and Sidekiq with a worker process on one node and producers on two. Covers job groups, delayed jobs and
+/// retries.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class JobWorkerTests
 {
@@ -14,7 +17,9 @@ public sealed class JobWorkerTests
     [SystemFact]
     public Task Sidekiq_goes_on_when_a_node_is_killed() => CheckAsync("ruby", "ruby/sidekiq_jobs.rb");
 
-    /// <summary>The node that is killed coordinates a third of the keys; nobody is connected to it.</summary>
+    /// <summary>
+    /// Runs the script, and halfway through kills a node that has no clients but coordinates a third of the keys.
+    /// </summary>
     private static async Task CheckAsync(string interpreter, string script)
     {
         using TorcCluster cluster = TorcCluster.Start(3);

@@ -5,11 +5,13 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Applications and libraries go on when a node is killed.</summary>
+/// <summary>Tests that applications and libraries keep working when a node is killed.</summary>
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class KilledNodeTests
 {
-    /// <param name="script">Prints the port of that node half-way, and "ok" at the end.</param>
+    /// <param name="script">
+    /// A script that prints the port of the node to kill halfway through, and "ok" at the end.
+    /// </param>
     [SystemTheory]
     [InlineData("bullmq_killed.js")]
     [InlineData("session_killed.js")]
@@ -24,7 +26,10 @@ public sealed class KilledNodeTests
         (await application.AskAsync("the end").WaitAsync(Wait.Patience)).ShouldBe("ok");
     }
 
-    /// <summary>Whenever it happens: the checks run until the node has been gone for a while. They are connected to the others.</summary>
+    /// <summary>
+    /// The node is killed at an arbitrary point, and the check repeats until it has run once entirely without that
+    /// node. The library is connected to the other two nodes.
+    /// </summary>
     [SystemTheory]
     [InlineData("node/libraries.js", "rateLimiter")]
     [InlineData("node/libraries.js", "redlock")]
@@ -42,7 +47,8 @@ public sealed class KilledNodeTests
             wasThere = !killed.IsCompleted;
             Wait.Until("an empty cluster", () => Tool.Run("redis-cli", "-p", $"{cluster[0].Port}", "FLUSHALL").Output.Trim() == "OK");
 
-            ToolResult result = await Task.Run(() => Tool.Run(interpreter, Path.Combine(Tool.Scripts, script), check, $"{cluster[0].Port}", $"{cluster[2].Port}"));
+            ToolResult result = await Task.Run(() => Tool.Run(
+                interpreter, Path.Combine(Tool.Scripts, script), check, $"{cluster[0].Port}", $"{cluster[2].Port}"));
 
             result.ShouldSucceed().Output.Trim().ShouldBe("ok");
         }

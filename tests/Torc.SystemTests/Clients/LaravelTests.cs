@@ -5,7 +5,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Applications of Laravel keep their caches, sessions, queues and limits on three nodes, unchanged, by both clients that Laravel has. The checks are in <c>php/laravel.php</c>.</summary>
+/// <summary>
+/// Runs Laravel's caches, sessions, queues and rate limits unmodified on three nodes, with both of its Redis clients.
+/// The checks are in <c>php/laravel.php</c>.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class LaravelTests(SharedCluster shared)
@@ -21,7 +24,9 @@ public sealed class LaravelTests(SharedCluster shared)
     {
         foreach (string client in new[] { "phpredis", "predis" })
         {
-            ToolResult result = Tool.Run("php", [Path.Combine(Tool.Scripts, "php", "laravel.php"), client, check, .. shared.Cluster.Nodes.Select(static node => $"{node.Port}")]);
+            ToolResult result = Tool.Run("php",
+                [Path.Combine(Tool.Scripts, "php", "laravel.php"), client, check,
+                .. shared.Cluster.Nodes.Select(static node => $"{node.Port}")]);
 
             result.ShouldSucceed().Output.Trim().ShouldBe("ok", client);
         }

@@ -3,7 +3,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Libraries of Node.js that keep limits, locks, sessions and messages in Redis, unchanged on three nodes; the checks are in <c>node/libraries.js</c>.</summary>
+/// <summary>
+/// Runs unmodified Node.js libraries for rate limits, locks, sessions and messaging on three nodes. The checks are in
+/// <c>node/libraries.js</c>.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class NodeLibraryTests(SharedCluster shared)

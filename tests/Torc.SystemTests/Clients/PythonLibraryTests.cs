@@ -3,7 +3,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Libraries of Python that keep jobs, caches and sessions in Redis, unchanged on three nodes; the checks are in <c>python/libraries.py</c>.</summary>
+/// <summary>
+/// Runs unmodified Python libraries for jobs, caches and sessions on three nodes. The checks are in
+/// <c>python/libraries.py</c>.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class PythonLibraryTests(SharedCluster shared)

@@ -2,10 +2,14 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Commands on the bits of a few strings, with places inside, at the end and behind it.</summary>
+/// <summary>
+/// Generates random bitmap commands on a few keys, with offsets inside, at the end of and beyond the value.
+/// </summary>
 internal sealed class RandomBitCommands(int seed)
 {
-    private static readonly string[] Values = ["", "a", "foobar", "\u00ff", "\u00ff\u00ff\u00ff", "\0\0\0\u0001", new('\u00ff', 40), new string('\u00ff', 9) + new string('\0', 20)];
+    private static readonly string[] Values =
+        ["", "a", "foobar", "\u00ff", "\u00ff\u00ff\u00ff", "\0\0\0\u0001", new('\u00ff', 40),
+        new string('\u00ff', 9) + new string('\0', 20)];
 
     private readonly Random _random = new(seed);
 

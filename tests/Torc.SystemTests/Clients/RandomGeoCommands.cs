@@ -2,10 +2,16 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Places all over the earth, near its edges and close together, and every way to look for them.</summary>
+/// <summary>
+/// Generates random geo commands with all search options. The points are spread over the globe, clustered, or at the
+/// coordinate limits.
+/// </summary>
 internal sealed class RandomGeoCommands(int seed)
 {
-    /// <summary>Nobody looks for places in it: distances that are taken for places lie on top of each other, and Redis gives those in any order.</summary>
+    /// <summary>
+    /// The destination key for STOREDIST. It is never searched, because distances interpreted as geohashes give
+    /// coinciding points, which Redis returns in an unspecified order.
+    /// </summary>
     private const string Distances = "d";
 
     private static readonly string[] Names = [.. Enumerable.Range(0, 60).Select(static name => name.ToString(CultureInfo.InvariantCulture))];
@@ -14,13 +20,16 @@ internal sealed class RandomGeoCommands(int seed)
 
     public string[] Next() => _random.Next(12) switch
     {
-        < 3 => ["GEOADD", Key(), .. Maybe(Pick("NX", "XX")), .. Maybe("CH"), .. Enumerable.Range(0, 1 + _random.Next(8)).SelectMany(_ => (string[])[.. Point(), Name()])],
+        < 3 => ["GEOADD", Key(), .. Maybe(Pick("NX", "XX")), .. Maybe("CH"),
+            .. Enumerable.Range(0, 1 + _random.Next(8)).SelectMany(_ => (string[])[.. Point(), Name()])],
         3 => [Pick("GEOPOS", "GEOHASH"), Key(), Name(), Name()],
         4 => ["GEODIST", Key(), Name(), Name(), .. Maybe(Unit())],
         5 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. Parts()],
         6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. _random.Next(2) == 0 ? ["STORE", Key()] : (string[])["STOREDIST", Distances]],
         7 => ["GEORADIUSBYMEMBER_RO", Key(), Name(), Size(), Unit(), .. Limits(), .. Parts()],
-        8 => _random.Next(3) > 0 ? ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits()] : ["GEOSEARCHSTORE", Distances, Key(), .. Area(), .. Limits(), "STOREDIST"],
+        8 => _random.Next(3) > 0
+            ? ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits()]
+            : ["GEOSEARCHSTORE", Distances, Key(), .. Area(), .. Limits(), "STOREDIST"],
         9 => ["ZRANGE", Pick(Key(), Key(), Distances), "0", "-1"],
         10 => _random.Next(10) == 0 ? ["DEL", Key()] : ["ZCARD", Key()],
         _ => ["GEOSEARCH", Key(), .. Area(), .. Limits(), .. Parts()],
@@ -32,7 +41,9 @@ internal sealed class RandomGeoCommands(int seed)
         .. _random.Next(2) == 0 ? ["BYRADIUS", Size(), Unit()] : (string[])["BYBOX", Size(), Size(), Unit()],
     ];
 
-    private string[] Limits() => [.. Maybe(["COUNT", _random.Next(1, 9).ToString(CultureInfo.InvariantCulture), .. Maybe("ANY")]), .. Maybe(Pick("ASC", "DESC"))];
+    private string[] Limits() =>
+        [.. Maybe(["COUNT", _random.Next(1, 9).ToString(CultureInfo.InvariantCulture), .. Maybe("ANY")]),
+        .. Maybe(Pick("ASC", "DESC"))];
 
     private string[] Parts() => [.. Maybe("WITHDIST"), .. Maybe("WITHCOORD"), .. Maybe("WITHHASH")];
 
@@ -40,8 +51,10 @@ internal sealed class RandomGeoCommands(int seed)
     {
         0 => [Text(_random.NextDouble() * 360 - 180), Text(_random.NextDouble() * 170 - 85)],
         1 => [Text(13 + _random.NextDouble()), Text(52 + _random.NextDouble())],
-        // One of the two is drawn: of members that are equally far Redis gives any.
-        _ => _random.Next(2) == 0 ? [Pick("180", "-180", "0", "179.9"), Text(_random.NextDouble() * 170 - 85)] : [Text(_random.NextDouble() * 360 - 180), Pick("85.05", "-85.05", "0", "66")],
+        // One coordinate is always random, because Redis returns equidistant members in an unspecified order.
+        _ => _random.Next(2) == 0
+            ? [Pick("180", "-180", "0", "179.9"), Text(_random.NextDouble() * 170 - 85)]
+            : [Text(_random.NextDouble() * 360 - 180), Pick("85.05", "-85.05", "0", "66")],
     };
 
     private string Size() => Text(Math.Pow(10, _random.NextDouble() * 4));

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Elements for a few HyperLogLogs, some of which grow until they are kept in full.</summary>
+/// <summary>Generates random commands on a few HyperLogLogs, some of which grow into the dense encoding.</summary>
 internal sealed class RandomHyperLogLogCommands(int seed)
 {
     private readonly Random _random = new(seed);
@@ -20,5 +20,6 @@ internal sealed class RandomHyperLogLogCommands(int seed)
 
     private string Key() => "h" + _random.Next(5).ToString(CultureInfo.InvariantCulture);
 
-    private string[] Elements(int count) => [.. Enumerable.Range(0, count).Select(_ => new string('x', _random.Next(3)) + _random.Next(30_000).ToString(CultureInfo.InvariantCulture))];
+    private string[] Elements(int count) => [.. Enumerable.Range(0, count)
+        .Select(_ => new string('x', _random.Next(3)) + _random.Next(30_000).ToString(CultureInfo.InvariantCulture))];
 }

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Pipelines of commands that read and change a handful of keys, so that nearly every reply hangs on the commands before it.</summary>
+/// <summary>
+/// Generates random pipelines on a handful of keys, so that nearly every reply depends on the preceding commands.
+/// </summary>
 internal sealed class RandomPipeline(int seed)
 {
     private const int Keys = 7;
@@ -10,7 +12,7 @@ internal sealed class RandomPipeline(int seed)
     private readonly Random _random = new(seed);
     private int _generation;
 
-    /// <summary>From now on other keys: what became of commands on the present ones is not known.</summary>
+    /// <summary>Switches to new keys. Call this when a command on the current keys had an unknown outcome.</summary>
     internal void LeaveKeys() => _generation++;
 
     internal string[][] Next() => [.. Enumerable.Range(0, _random.Next(1, CommandsMax)).Select(_ => NextCommand())];
@@ -37,6 +39,6 @@ internal sealed class RandomPipeline(int seed)
 
     private string Key() => string.Create(CultureInfo.InvariantCulture, $"twin:{_generation}:{_random.Next(Keys)}");
 
-    /// <summary>Mostly a number, so that INCR has something to count.</summary>
+    /// <summary>Returns a random value, which is usually a number so that INCR can succeed.</summary>
     private string Value() => string.Create(CultureInfo.InvariantCulture, $"{(_random.Next(4) == 0 ? "v" : "")}{_random.Next(100)}");
 }

@@ -3,8 +3,9 @@ using System.Globalization;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>
-/// Commands over few streams with few groups, and every option whose outcome does not hang on the time. Ids are given, and mostly grow. Every group has every consumer, because versions of
-/// Redis differ on which command makes one.
+/// Generates random commands on a few streams and groups, with every option whose result does not depend on timing.
+/// Entry IDs are explicit and mostly increasing. All consumers are created up front, because Redis versions differ in
+/// which commands create them implicitly.
 /// </summary>
 internal sealed class RandomStreamCommands(int seed)
 {
@@ -45,7 +46,10 @@ internal sealed class RandomStreamCommands(int seed)
         _ => ["XDEL", key, .. Many(() => [Id()])],
     };
 
-    /// <summary>Not <c>MINID ~</c>: Redis keeps a block for entries that were removed from its end.</summary>
+    /// <summary>
+    /// Returns trim options. <c>MINID ~</c> is excluded, because Redis keeps a block based on its last ID even if that
+    /// entry was deleted.
+    /// </summary>
     private string[] Trim() => _random.Next(3) switch
     {
         0 => ["MAXLEN", Number(40)],
@@ -94,7 +98,9 @@ internal sealed class RandomStreamCommands(int seed)
         < 2 => ["XACK", key, Name(), .. Many(() => [Id()])],
         2 => ["XPENDING", key, Name()],
         3 => ["XPENDING", key, Name(), .. Maybe("IDLE", LongMs), End("-"), End("+"), Number(9), .. Maybe(Pick(Consumers))],
-        4 => ["XCLAIM", key, Name(), Pick(Consumers), Pick("0", LongMs), .. Many(() => [Id()]), .. Maybe("FORCE"), .. Maybe("JUSTID"), .. Maybe("RETRYCOUNT", Number(9)), .. Maybe("IDLE", LongMs + "0")],
+        4 => ["XCLAIM", key, Name(), Pick(Consumers), Pick("0", LongMs), .. Many(() => [Id()]),
+            .. Maybe("FORCE"), .. Maybe("JUSTID"), .. Maybe("RETRYCOUNT", Number(9)),
+            .. Maybe("IDLE", LongMs + "0")],
         5 => ["XCLAIM", key, Name(), Pick(Consumers), "0", Id(), "LASTID", Id()],
         _ => ["XAUTOCLAIM", key, Name(), Pick(Consumers), Pick("0", LongMs), Pick("-", Id()), .. Maybe("COUNT", Number(4)), .. Maybe("JUSTID")],
     };
@@ -122,7 +128,7 @@ internal sealed class RandomStreamCommands(int seed)
 
     private string Number(int below) => _random.Next(below).ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>One that was given lately, or nearly.</summary>
+    /// <summary>Returns an ID at or near a recently added entry.</summary>
     private string Id() => $"{Math.Max(_ms - _random.Next(12), 0)}-{_random.Next(5)}";
 
     private string End(string ofAll) => _random.Next(3) switch { 0 => ofAll, 1 => "(" + Id(), _ => Id() };

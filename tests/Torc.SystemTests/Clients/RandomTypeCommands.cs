@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Commands over all types with few keys, few names and every option, some of them on keys of another type.</summary>
+/// <summary>
+/// Generates random commands for hashes, sets, sorted sets and lists, with few keys, few members and every option. Some
+/// commands use a key of the wrong type.
+/// </summary>
 internal sealed class RandomTypeCommands(int seed)
 {
     private static readonly string[] Names = ["a", "b", "c", "d", "e", "f", "g", "", "1", "2", "3", "10", "-1", new('x', 70)];
@@ -55,7 +58,8 @@ internal sealed class RandomTypeCommands(int seed)
     private string[] SortedSet(string key) => _random.Next(12) switch
     {
         < 3 => ["ZADD", key, .. Many(() => [Number(-9, 9), Name()])],
-        3 => ["ZADD", key, .. Maybe("NX"), .. Maybe("XX"), .. Maybe("GT"), .. Maybe("LT"), .. Maybe("CH"), .. Maybe("INCR"), .. Many(() => [Pick(Scores), Name()])],
+        3 => ["ZADD", key, .. Maybe("NX"), .. Maybe("XX"), .. Maybe("GT"), .. Maybe("LT"), .. Maybe("CH"),
+            .. Maybe("INCR"), .. Many(() => [Pick(Scores), Name()])],
         4 => ["ZINCRBY", key, Pick(Scores), Name()],
         5 => ["ZREM", key, .. Many(() => [Name()])],
         6 => ["ZCARD", key],
@@ -76,10 +80,12 @@ internal sealed class RandomTypeCommands(int seed)
         5 => ["ZREMRANGEBYRANK", key, Index(), Index()],
         6 => ["ZREMRANGEBYSCORE", key, Bound(), Bound()],
         7 => ["ZRANGESTORE", key, Key('z'), Bound(), Bound(), "BYSCORE", .. Maybe("REV"), .. Maybe("LIMIT", Index(), Index())],
-        8 => [Pick("ZUNION", "ZINTER"), "2", key, Pick(Key('z'), Key('s')), .. Maybe("WEIGHTS", Pick(Scores), "2"), .. Maybe("AGGREGATE", Pick("SUM", "MIN", "MAX")), .. Maybe("WITHSCORES")],
-        9 => [Pick("ZUNIONSTORE", "ZINTERSTORE"), key, "2", Key('z'), Key('z'), .. Maybe("WEIGHTS", "2", "-1"), .. Maybe("AGGREGATE", Pick("SUM", "MIN", "MAX"))],
+        8 => [Pick("ZUNION", "ZINTER"), "2", key, Pick(Key('z'), Key('s')), .. Maybe("WEIGHTS", Pick(Scores), "2"),
+            .. Maybe("AGGREGATE", Pick("SUM", "MIN", "MAX")), .. Maybe("WITHSCORES")],
+        9 => [Pick("ZUNIONSTORE", "ZINTERSTORE"), key, "2", Key('z'), Key('z'), .. Maybe("WEIGHTS", "2", "-1"),
+            .. Maybe("AGGREGATE", Pick("SUM", "MIN", "MAX"))],
         10 => ["ZDIFF", "2", key, Key('z'), .. Maybe("WITHSCORES")],
-        // Names decide only where all scores are equal.
+        // Lexicographic ranges are defined only if all scores are equal.
         11 => ["ZADD", "x", .. Many(() => ["1", Name()])],
         12 => [Pick("ZRANGEBYLEX", "ZREVRANGEBYLEX"), "x", Pick(NamesAsBounds), Pick(NamesAsBounds), .. Maybe("LIMIT", Index(), Index())],
         _ => [Pick("ZLEXCOUNT", "ZREMRANGEBYLEX"), "x", Pick(NamesAsBounds), Pick(NamesAsBounds)],

@@ -7,20 +7,29 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>What clients go by, beside Debian's redis-server 7.0: what COMMAND says of each command that both have, the types of replies in RESP3, and what INFO counts.</summary>
+/// <summary>
+/// Compares the metadata that clients rely on with Debian's redis-server 7.0: COMMAND descriptions, RESP3 reply types
+/// and INFO counters.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 public sealed class RedisFactsTests(SharedCluster shared)
 {
     private const int Flags = 2, Tips = 7, KeySpecifications = 8, Subcommands = 9;
 
-    /// <summary>What Redis 7.2 says otherwise than 7.0, which is what Torc follows.</summary>
+    /// <summary>Commands whose descriptions changed between Redis 7.0 and 7.2. Torc follows 7.2.</summary>
     private static readonly string[] ChangedSince =
         ["cluster|shards", "cluster|slots", "command|getkeys", "command|getkeysandflags", "msetnx", "randomkey", "scan", "zrank", "zrevrank"];
 
-    /// <summary>Redis has clients send these to each shard. Here all nodes know what one of them was told, and a second one would say that the library exists.</summary>
+    /// <summary>
+    /// Redis asks clients to send these commands to every shard. In Torc they apply to the whole cluster, so a second
+    /// node would reply that the library already exists.
+    /// </summary>
     private static readonly string[] ToldOnce = ["function|load", "function|delete", "function|flush", "function|restore"];
 
-    /// <summary>Where they store stands behind a word, which descriptions here say of no key that has others beside it. COMMAND GETKEYS leaves it out.</summary>
+    /// <summary>
+    /// Commands whose destination key follows a keyword (STORE). Torc's key specifications cannot describe such a key
+    /// in addition to other keys, so COMMAND GETKEYS omits it.
+    /// </summary>
     private static readonly string[] StoresBehindWord = ["georadius", "georadiusbymember"];
 
     /// <summary>Newer versions of Redis let scripts call these commands, which then do not block.</summary>
@@ -29,13 +38,16 @@ public sealed class RedisFactsTests(SharedCluster shared)
 
     private const string ToEachShard = "[request_policy:all_shards,response_policy:all_succeeded]";
 
-    /// <summary>Commands whose replies have a type of their own, on keys that exist, and on ones that do not.</summary>
+    /// <summary>Commands that cover the various reply types, on both existing and missing keys.</summary>
     private static readonly string[] Typed =
     [
-        "PING", "ECHO a", "SET a 1", "SET a 2 GET", "SET none 2 XX", "GET a", "GET none", "MGET a none", "INCRBYFLOAT a 1.5", "APPEND a x", "SET b ax", "LCS a b", "LCS a b LEN", "LCS a b IDX",
-        "TTL a", "TYPE a", "EXISTS a none", "OBJECT ENCODING a", "OBJECT ENCODING none", "OBJECT HELP", "KEYS a", "SCAN 0 COUNT 1", "RENAME b c", "COPY a d", "DEL a c d", "TIME", "LOLWUT", "INFO server",
+        "PING", "ECHO a", "SET a 1", "SET a 2 GET", "SET none 2 XX", "GET a", "GET none", "MGET a none",
+        "INCRBYFLOAT a 1.5", "APPEND a x", "SET b ax", "LCS a b", "LCS a b LEN", "LCS a b IDX",
+        "TTL a", "TYPE a", "EXISTS a none", "OBJECT ENCODING a", "OBJECT ENCODING none", "OBJECT HELP", "KEYS a",
+        "SCAN 0 COUNT 1", "RENAME b c", "COPY a d", "DEL a c d", "TIME", "LOLWUT", "INFO server",
         "CONFIG GET maxclients", "CONFIG GET none", "CLIENT ID", "CLIENT GETNAME", "CLIENT INFO", "CLIENT LIST", "CLIENT TRACKINGINFO", "CLIENT GETREDIR",
-        "COMMAND COUNT", "COMMAND INFO get none", "COMMAND GETKEYS get a", "COMMAND GETKEYSANDFLAGS set a b", "COMMAND DOCS get", "COMMAND LIST FILTERBY PATTERN client|i*",
+        "COMMAND COUNT", "COMMAND INFO get none", "COMMAND GETKEYS get a", "COMMAND GETKEYSANDFLAGS set a b",
+        "COMMAND DOCS get", "COMMAND LIST FILTERBY PATTERN client|i*",
         "SLOWLOG LEN", "SLOWLOG HELP", "LATENCY LATEST", "LATENCY HISTORY command", "LATENCY HISTOGRAM get", "LATENCY DOCTOR", "LATENCY RESET", "NONE",
         "ACL WHOAMI", "ACL USERS", "ACL LIST", "ACL CAT", "ACL CAT geo", "ACL GENPASS", "ACL GETUSER default", "ACL GETUSER none", "ACL HELP",
     ];
@@ -51,7 +63,8 @@ public sealed class RedisFactsTests(SharedCluster shared)
             expected[name] = expected[name].Replace(ToEachShard, "[]", StringComparison.Ordinal);
         foreach (string name in AllowedInScripts)
             expected[name] = Regex.Replace(expected[name], ",?noscript", "");
-        expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal); // it changes the cluster's map
+        // Scripts cannot call SWAPDB, because it changes the cluster map.
+        expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal);
         // A transaction cannot wait for another server.
         expected["migrate"] = expected["migrate"].Replace("movablekeys,", "movablekeys,no_multi,noscript,");
         string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedSince).Except(StoresBehindWord)];
@@ -82,8 +95,10 @@ public sealed class RedisFactsTests(SharedCluster shared)
     {
         string[] commands =
         [
-            "SET a 1", "GET a", "GET none", "MGET a none a", "EXISTS a none", "TTL a", "TYPE none", "STRLEN a", "GETRANGE none 0 1", "SET a 2 GET", "SET a 3 NX", "GETSET a 4", "GETSET new 1",
-            "GETEX a EX 100", "GETDEL new", "GETDEL new", "INCR a", "APPEND a x", "EXPIRE none 1", "TOUCH a none", "OBJECT ENCODING a", "RENAME a b", "DEL b none",
+            "SET a 1", "GET a", "GET none", "MGET a none a", "EXISTS a none", "TTL a", "TYPE none", "STRLEN a",
+            "GETRANGE none 0 1", "SET a 2 GET", "SET a 3 NX", "GETSET a 4", "GETSET new 1",
+            "GETEX a EX 100", "GETDEL new", "GETDEL new", "INCR a", "APPEND a x", "EXPIRE none 1", "TOUCH a none",
+            "OBJECT ENCODING a", "RENAME a b", "DEL b none",
             "INCR", "NONE", "CLIENT NONE", "SET a word", "INCR a", "HELLO 9", "DEL a",
         ];
         using var redis = new RedisServer();
@@ -118,24 +133,31 @@ public sealed class RedisFactsTests(SharedCluster shared)
         return found;
     }
 
-    /// <summary>What is a set is sorted; notes for people are left out.</summary>
+    /// <summary>
+    /// Formats a field of a COMMAND reply for comparison: sorts unordered lists and omits free-text notes.
+    /// </summary>
     private static string Canonical(RespValue value, int place)
     {
         if (value.Items.Count == 0 && value.Kind != RespKind.Array)
             return RespClient.TextOf(value) ?? "nil";
         IEnumerable<string> items = place == KeySpecifications
-            ? value.Items.Select(static specification => $"{Canonical(specification["flags"]!, Flags)} {Text(specification["begin_search"]!)} {Text(specification["find_keys"]!)}")
+            ? value.Items.Select(static specification => $"{Canonical(specification["flags"]!, Flags)} " +
+                $"{Text(specification["begin_search"]!)} {Text(specification["find_keys"]!)}")
             : value.Items.Select(static item => RespClient.TextOf(item)!);
         return $"[{string.Join(',', place is >= Flags and <= Tips + 1 ? items.Order(StringComparer.Ordinal) : items)}]";
     }
 
     private static string Text(RespValue value) => value.Items.Count == 0 ? RespClient.TextOf(value)! : $"({string.Join(' ', value.Items.Select(Text))})";
 
-    /// <summary>The type, and that of the first element; of a map those of its values by their keys without their order.</summary>
+    /// <summary>
+    /// Describes a reply's type, including the type of an array's first element or the distinct types of a map's
+    /// values.
+    /// </summary>
     private static string ShapeOf(RespValue value) => value.Kind switch
     {
         RespKind.Array or RespKind.Set when value.Items.Count > 0 => $"{value.Kind}({ShapeOf(value.Items[0])})",
-        RespKind.Map => $"Map({string.Join(' ', value.Items.Where(static (_, place) => place % 2 == 1).Select(ShapeOf).Distinct().Order(StringComparer.Ordinal))})",
+        RespKind.Map => $"Map({string.Join(' ', value.Items.Where(static (_, place) => place % 2 == 1)
+            .Select(ShapeOf).Distinct().Order(StringComparer.Ordinal))})",
         _ => value.Kind.ToString(),
     };
 }

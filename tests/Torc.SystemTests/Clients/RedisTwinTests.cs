@@ -8,8 +8,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>
-/// One client that pipelines gets from three nodes what it gets from redis-server: from the first moment after their start, when some are slower than others, and
-/// while one of them stands still again and again.
+/// Tests that a pipelining client gets the same replies from three nodes as from redis-server, both right after
+/// startup, when some nodes are slower than others, and while one node is repeatedly paused.
 /// </summary>
 public sealed class RedisTwinTests(ITestOutputHelper output)
 {
@@ -58,7 +58,9 @@ public sealed class RedisTwinTests(ITestOutputHelper output)
         same.ShouldBeGreaterThan(5 * unclear);
     }
 
-    /// <summary>Does not wait for <c>/readyz</c>: a client does not, either.</summary>
+    /// <summary>
+    /// Connects as soon as the node accepts a write. Like a real client, this does not wait for <c>/readyz</c>.
+    /// </summary>
     private static RespClient FirstAnswer(TorcNode node)
     {
         RespClient? client = null;
@@ -92,7 +94,9 @@ public sealed class RedisTwinTests(ITestOutputHelper output)
         return [.. commands.Select(_ => TextOf(client.ReadReply()))];
     }
 
-    /// <summary>Of an error only its first word: the rest is each server's own.</summary>
+    /// <summary>
+    /// Formats a reply for comparison. Errors are reduced to their code, because the messages differ.
+    /// </summary>
     private static string TextOf(RespValue reply) => reply.Kind switch
     {
         RespKind.Array => string.Join(',', reply.Items.Select(TextOf)),
@@ -102,13 +106,14 @@ public sealed class RedisTwinTests(ITestOutputHelper output)
 
     private static bool IsUnclear(string answer) => answer is "-TIMEOUT" or "-UNAVAILABLE" or "-BUSY";
 
-    /// <summary>What went before it on the same keys.</summary>
+    /// <summary>Describes a mismatch, along with the preceding commands on the same keys.</summary>
     private static string Told(int seed, string[][] commands, string[] answers, string[] expected, int different)
     {
         IEnumerable<string> before = Enumerable.Range(0, different + 1)
             .Where(at => commands[at].Intersect(commands[different][1..]).Any())
             .TakeLast(12)
             .Select(at => $"{at}: {string.Join(' ', commands[at])} -> {answers[at]} (redis: {expected[at]})");
-        return $"seed {seed}, command {different} of a pipeline of {commands.Length} is answered otherwise than by redis:{Environment.NewLine}{string.Join(Environment.NewLine, before)}";
+        return $"seed {seed}, the reply to command {different} of {commands.Length} differs from Redis:" +
+            $"{Environment.NewLine}{string.Join(Environment.NewLine, before)}";
     }
 }

@@ -57,13 +57,16 @@ public sealed class StackExchangeRedisTests(SharedCluster shared)
 
         one.StreamCreateConsumerGroup(key, "workers", StreamPosition.Beginning).ShouldBeTrue();
         RedisValue[] ids = [.. Enumerable.Range(0, entries).Select(number => databases[number % databases.Length].StreamAdd(key, "number", number))];
-        StreamEntry[][] given = [.. databases.Select((database, consumer) => database.StreamReadGroup(key, "workers", $"c{consumer}", StreamPosition.NewMessages, count: 3))];
+        StreamEntry[][] given = [.. databases.Select((database, consumer) =>
+            database.StreamReadGroup(key, "workers", $"c{consumer}", StreamPosition.NewMessages, count: 3))];
         given.SelectMany(static entry => entry).Select(static entry => entry.Id).ShouldBe(ids[..9]);
         one.StreamAcknowledge(key, "workers", [.. given[0].Select(static entry => entry.Id)]).ShouldBe(3);
 
         StreamPendingInfo pending = one.StreamPending(key, "workers");
         (pending.PendingMessageCount, pending.LowestPendingMessageId, pending.Consumers.Length).ShouldBe((6, ids[3], 2));
-        one.StreamPendingMessages(key, "workers", 10, "c1").Select(static message => (message.MessageId, message.DeliveryCount)).ShouldBe(ids[3..6].Select(static id => (id, 1)));
+        one.StreamPendingMessages(key, "workers", 10, "c1")
+            .Select(static message => (message.MessageId, message.DeliveryCount))
+            .ShouldBe(ids[3..6].Select(static id => (id, 1)));
         StreamAutoClaimResult claimed = one.StreamAutoClaim(key, "workers", "c0", 0, "0-0", count: 4);
         (claimed.NextStartId, claimed.DeletedIds.Length).ShouldBe((ids[7], 0));
         claimed.ClaimedEntries.Select(static entry => (int)entry["number"]).ShouldBe([3, 4, 5, 6]);
@@ -72,7 +75,8 @@ public sealed class StackExchangeRedisTests(SharedCluster shared)
         (stream.Length, stream.LastGeneratedId, stream.ConsumerGroupCount, stream.FirstEntry.Id).ShouldBe((entries, ids[^1], 1, ids[0]));
         StreamGroupInfo group = one.StreamGroupInfo(key).ShouldHaveSingleItem();
         (group.Name, group.ConsumerCount, group.PendingMessageCount, group.EntriesRead, group.Lag).ShouldBe(("workers", 3, 6, 9, 3));
-        one.StreamConsumerInfo(key, "workers").Select(static consumer => (consumer.Name, consumer.PendingMessageCount)).ShouldBe([("c0", 4), ("c1", 0), ("c2", 2)]);
+        one.StreamConsumerInfo(key, "workers").Select(static consumer => (consumer.Name, consumer.PendingMessageCount))
+            .ShouldBe([("c0", 4), ("c1", 0), ("c2", 2)]);
         one.StreamTrim(key, 2).ShouldBe(10);
         one.KeyDelete(key).ShouldBeTrue();
         Array.ForEach(connections, static connection => connection.Dispose());

@@ -7,7 +7,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>Clients that keep what they read, and are told when it changes.</summary>
+/// <summary>Tests client-side caching (CLIENT TRACKING) and its invalidation messages.</summary>
 public sealed class TrackingTests
 {
     [SystemFact]
@@ -37,7 +37,8 @@ public sealed class TrackingTests
         reader.Call("GET", "k");
         writer.Call("SET", "k", "v");
         RespValue message = told.ReadReply();
-        (message.Kind, message.Items[0].Text, message.Items[1].Text, message.Items[2].Items.Single().Text).ShouldBe((RespKind.Array, "message", "__redis__:invalidate", "k"));
+        (message.Kind, message.Items[0].Text, message.Items[1].Text, message.Items[2].Items.Single().Text)
+            .ShouldBe((RespKind.Array, "message", "__redis__:invalidate", "k"));
         writer.Call("FLUSHALL");
         told.ReadReply().Items[2].Kind.ShouldBe(RespKind.Null);
 
@@ -46,7 +47,8 @@ public sealed class TrackingTests
         Wait.UntilHolds(() => writer.Text("CLIENT", "LIST")!.ShouldNotContain($"id={id} "));
         writer.Call("SET", "k", "w");
         reader.ReadReply().Items[0].Text.ShouldBe("tracking-redir-broken");
-        writer.Text("CLIENT", "LIST")!.ShouldContain("flags=tR "); // the reader may be told once more, of the flush
+        // Ask through the writer, because the reader may get another push message for the flush.
+        writer.Text("CLIENT", "LIST")!.ShouldContain("flags=tR ");
         writer.Text("INFO", "clients")!.ShouldContain("tracking_clients:1\r\n");
     }
 }

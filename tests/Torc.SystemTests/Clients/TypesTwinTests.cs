@@ -12,16 +12,19 @@ public sealed class TypesTwinTests(SharedCluster shared)
 {
     private const int Commands = 50_000, InPipeline = 25, Shown = 10;
 
-    /// <summary>Where XPENDING says for how long an entry has waited.</summary>
+    /// <summary>The index of the idle time in an XPENDING entry.</summary>
     private const int IdleAt = 2;
 
-    /// <summary>How Redis keeps a stream. It has blocks, too, in which all entries are removed.</summary>
+    /// <summary>
+    /// Fields that describe Redis's internal stream layout. They are ignored, because Redis also counts blocks whose
+    /// entries are all deleted.
+    /// </summary>
     private static readonly string?[] OfTree = ["radix-tree-keys", "radix-tree-nodes"];
 
     /// <summary>Redis 7.0 miscounts these after a deletion. Torc counts as Redis 8 does.</summary>
     private static readonly string?[] GroupCounters = ["entries-read", "lag"];
 
-    /// <summary>Their elements come in no order that means anything.</summary>
+    /// <summary>Commands that return their elements in an unspecified order.</summary>
     private static readonly string[] Unordered =
         ["HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "SRANDMEMBER", "ZRANDMEMBER"];
 
@@ -121,7 +124,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
 
     private static string TextOf(RespValue reply, string[] command, RedisBuild build)
     {
-        // Of two mistakes in one command each server may name another one.
+        // If a command has two errors, the servers may report different ones.
         if (reply.IsError)
             return "an error";
         if (command[0] == "XPENDING" && command.Length > 3)
@@ -140,8 +143,9 @@ public sealed class TypesTwinTests(SharedCluster shared)
     private static string Without(RespValue map, string?[] names) =>
         string.Join(' ', map.Items.Where((_, at) => at == 0 || !names.Contains(map.Items[at - 1].Text)).Select(Plain));
 
-    /// <summary>Torc keeps no negative zero.</summary>
+    /// <summary>Formats a reply for comparison. "-0" becomes "0", because Torc does not store negative zero.</summary>
     private static string Plain(RespValue reply) => reply.Items.Count == 0
-        ? $"{reply.Kind} {(reply.Kind is RespKind.Array or RespKind.Set or RespKind.Map ? "" : RespClient.TextOf(reply) is "-0" ? "0" : RespClient.TextOf(reply))}"
+        ? $"{reply.Kind} {(reply.Kind is RespKind.Array or RespKind.Set or RespKind.Map ? ""
+            : RespClient.TextOf(reply) is "-0" ? "0" : RespClient.TextOf(reply))}"
         : $"{reply.Kind}({new StringBuilder().AppendJoin(',', reply.Items.Select(Plain))})";
 }

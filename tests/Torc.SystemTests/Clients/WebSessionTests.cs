@@ -12,7 +12,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
 
-/// <summary>A web application of ASP.NET Core keeps its sessions and its cache on three nodes, as it would on Redis, and one of them is killed.</summary>
+/// <summary>An ASP.NET Core application stores its sessions and cache on three nodes, one of which is killed.</summary>
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class WebSessionTests(ITestOutputHelper output)
 {
@@ -35,13 +35,16 @@ public sealed class WebSessionTests(ITestOutputHelper output)
         killed.Set();
         int[] refused = await Task.WhenAll(visitors);
 
-        output.WriteLine($"{refused.Sum()} of {Visitors * (VisitsBefore + VisitsAfter)} visits were told to come again");
+        output.WriteLine($"{refused.Sum()} of {Visitors * (VisitsBefore + VisitsAfter)} visits got status 503");
         (await cache.GetStringAsync("greeting")).ShouldBe("hello");
         await cache.RemoveAsync("greeting");
         (await cache.GetStringAsync("greeting")).ShouldBeNull();
     }
 
-    /// <summary>Each visit counts one further in the visitor's session. One that was told to come again may have counted or not.</summary>
+    /// <summary>
+    /// Sends requests that each increment a counter in the session, and returns how many failed with status 503. A
+    /// failed request may or may not have incremented the counter.
+    /// </summary>
     private static async Task<int> Visit(Uri address, CountdownEvent visited, ManualResetEventSlim killed)
     {
         using var client = new HttpClient(new HttpClientHandler { CookieContainer = new CookieContainer() }) { BaseAddress = address };
@@ -66,7 +69,7 @@ public sealed class WebSessionTests(ITestOutputHelper output)
             (last, unclear) = (count, 0);
         }
         last.ShouldBeGreaterThanOrEqualTo(VisitsBefore + VisitsAfter - refused);
-        refused.ShouldBeLessThan(VisitsAfter / 2, "the application goes on with the nodes that are left");
+        refused.ShouldBeLessThan(VisitsAfter / 2, "the application continues with the remaining nodes");
         return refused;
     }
 

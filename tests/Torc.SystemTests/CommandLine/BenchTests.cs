@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>The load program against real nodes.</summary>
+/// <summary>Runs the load generator, <c>torc bench</c>, against real nodes.</summary>
 [Collection(SharedClusterTests.Name)]
 public sealed class BenchTests(SharedCluster shared)
 {
@@ -20,7 +20,8 @@ public sealed class BenchTests(SharedCluster shared)
         result.GetProperty("misses").GetInt64().ShouldBe(0);
         result.GetProperty("errors").EnumerateObject().ShouldBeEmpty();
         JsonElement latency = result.GetProperty("latencyMs");
-        long reads = latency.GetProperty("read").GetProperty("count").GetInt64(), writes = latency.GetProperty("readModifyWrite").GetProperty("count").GetInt64();
+        long reads = latency.GetProperty("read").GetProperty("count").GetInt64(),
+            writes = latency.GetProperty("readModifyWrite").GetProperty("count").GetInt64();
         (reads + writes).ShouldBe(10_000);
         latency.GetProperty("all").GetProperty("p50").GetDouble().ShouldBeGreaterThan(0);
         latency.GetProperty("all").GetProperty("p50").GetDouble().ShouldBeLessThanOrEqualTo(latency.GetProperty("all").GetProperty("max").GetDouble());
@@ -33,7 +34,7 @@ public sealed class BenchTests(SharedCluster shared)
     {
         JsonElement result = Bench("--workload=mixed", "--keys=500", "--rate=2000", "--requests=1000", "--connections=10");
 
-        // A thousand operations at even distances take half a second, less one distance, however fast the nodes are.
+        // At 2,000 per second, 1,000 operations take half a second minus one interval, however fast the nodes are.
         result.GetProperty("operations").GetInt64().ShouldBe(1_000);
         result.GetProperty("elapsedSeconds").GetDouble().ShouldBeGreaterThan(0.49);
     }

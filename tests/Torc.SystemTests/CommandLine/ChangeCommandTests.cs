@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>The commands that change a cluster, where something comes between.</summary>
+/// <summary>Tests the topology commands when the contacted node leaves, or the command is interrupted.</summary>
 public sealed class ChangeCommandTests
 {
     private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(10);
@@ -41,7 +41,9 @@ public sealed class ChangeCommandTests
         foreach (string[] command in (string[][])[["weight", "3", "300"], ["progress"]])
         {
             using TorcProcess watching = TorcProcess.Start([.. command, At(cluster[0])]);
-            Wait.Until("the change to be watched", () => watching.Errors.Contains("Node 3 must receive replicas but is down", StringComparison.Ordinal), null, () => watching.Output + watching.Errors);
+            Wait.Until("the change to be watched",
+                () => watching.Errors.Contains("Node 3 must receive replicas but is down", StringComparison.Ordinal),
+                null, () => watching.Output + watching.Errors);
             watching.Signal(Signals.Interrupt);
             watching.WaitForExit(AtOnce).ShouldBe(ExitCode.Failed, watching.Output + watching.Errors);
             watching.Output.ShouldContain("Stopped watching. The change continues in the background.");

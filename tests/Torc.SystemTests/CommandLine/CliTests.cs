@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary><c>torc cli</c> as a process: what scripts rely on, and that it reads and shows as redis-cli does.</summary>
+/// <summary>
+/// Tests <c>torc cli</c> as a process: the behavior that scripts rely on, and that its parsing and output match
+/// redis-cli.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 public sealed class CliTests(SharedCluster shared)
 {
@@ -18,7 +21,8 @@ public sealed class CliTests(SharedCluster shared)
         Cli($"-p {port} get").ExitCode.ShouldBe(ExitCode.Failed);
         Cli($"-p {FreePorts.Take()} get cli:one").ExitCode.ShouldBe(ExitCode.NoConnection);
         Cli($"--prot {port} ping").ExitCode.ShouldBe(ExitCode.Usage);
-        Cli($"-p {port}", "printf 'set cli:one 2\\nget\\nget cli:one\\n' |").ShouldBe((ExitCode.Failed, "OK\nERR wrong number of arguments for 'get' command\n2\n"));
+        Cli($"-p {port}", "printf 'set cli:one 2\\nget\\nget cli:one\\n' |")
+            .ShouldBe((ExitCode.Failed, "OK\nERR wrong number of arguments for 'get' command\n2\n"));
     }
 
     [SystemFact]
@@ -32,7 +36,9 @@ public sealed class CliTests(SharedCluster shared)
         Cli($"-p {port} get cli:argument | od -An -tx1").Output.Trim().ShouldBe("ff c3 0a");
     }
 
-    /// <summary>On a redis-server, which has maps, sets and nested arrays.</summary>
+    /// <summary>
+    /// Runs both clients against a redis-server, with replies that include maps, sets and nested arrays.
+    /// </summary>
     [SystemTheory]
     [InlineData("--no-raw")]
     [InlineData("--no-raw -3")]
@@ -45,8 +51,10 @@ public sealed class CliTests(SharedCluster shared)
         using var root = new TemporaryDirectory();
         string[] lines =
         [
-            "set 'it\\'s' x", "set \"a\\x00b\" \"c\\\"\\n\\xff\"", "get \"a\\x00b\"", "get none", "incr n", "mget n none n", "hset h a 1 b \"2 3\"", "hgetall h", "rpush l 1 2 3 4 5 6 7 8 9 10 11",
-            "lrange l 0 -1", "sadd s one", "smembers s", "smembers none", "hgetall none", "lrange none 0 -1", "zadd z 1.5 a 2 b", "zrange z 0 -1 withscores", "xadd x 1-1 f v", "xrange x - +", "command docs get",
+            "set 'it\\'s' x", "set \"a\\x00b\" \"c\\\"\\n\\xff\"", "get \"a\\x00b\"", "get none", "incr n",
+            "mget n none n", "hset h a 1 b \"2 3\"", "hgetall h", "rpush l 1 2 3 4 5 6 7 8 9 10 11",
+            "lrange l 0 -1", "sadd s one", "smembers s", "smembers none", "hgetall none", "lrange none 0 -1",
+            "zadd z 1.5 a 2 b", "zrange z 0 -1 withscores", "xadd x 1-1 f v", "xrange x - +", "command docs get",
             "eval 'return {1,{2,{3,\"x\"}},4}' 0", "type h", .. options.Contains("--raw") ? (string[])[] : ["get", "incr h"],
         ];
         File.WriteAllLines(root.Sub("commands"), lines);

@@ -3,7 +3,9 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>The comparison with redis-server runs from end to end; its figures are nobody's business here.</summary>
+/// <summary>
+/// A smoke test of <c>bench/compare</c>, the benchmark against redis-server. It does not check performance.
+/// </summary>
 public sealed class CompareTests
 {
     private static readonly string Program = Path.GetFullPath(Path.Combine(Tool.Scripts, "..", "..", "..", "bench", "compare"));

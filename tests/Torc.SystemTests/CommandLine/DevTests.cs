@@ -9,7 +9,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary><c>torc dev</c> from its start to Ctrl-C, as a person at a terminal sees it.</summary>
+/// <summary>Tests <c>torc dev</c> from startup to Ctrl-C, through its terminal output.</summary>
 public sealed class DevTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;
@@ -23,7 +23,9 @@ public sealed class DevTests(ITestOutputHelper output)
         var elapsed = Stopwatch.StartNew();
         using TorcProcess dev = TorcProcess.Start(
             "dev", $"--port={port}", $"--peer-port={peerPort}", $"--http-port={httpPort}", $"--data={root.Sub("data")}");
-        Wait.Until("the table of endpoints", () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal), null, () => dev.Output + dev.Errors);
+        Wait.Until("the table of endpoints",
+            () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal),
+            null, () => dev.Output + dev.Errors);
         Figures.Report(output, $"torc dev: {Nodes} nodes usable after {elapsed.Elapsed.TotalSeconds:0.0} s");
         int[] processes = [.. Enumerable.Range(0, Nodes).Select(node => ProcessOf(dev.Output, port + node))];
 
@@ -37,7 +39,9 @@ public sealed class DevTests(ITestOutputHelper output)
         using RespClient first = new(port);
         using RespClient last = new(port + Nodes - 1);
         Process.GetProcessById(processes[1]).Kill();
-        Wait.Until("the dead node to be named", () => dev.Output.Contains($"node 1 (process {processes[1]}) died", StringComparison.Ordinal), NamedWithin, () => dev.Output);
+        Wait.Until("the dead node to be reported",
+            () => dev.Output.Contains($"node 1 (process {processes[1]}) died", StringComparison.Ordinal),
+            NamedWithin, () => dev.Output);
         Wait.UntilHolds(() => dev.Output.ShouldContain("2 of 3 nodes are still running"));
         string name = File.ReadAllText(Path.Combine(root.Sub("data"), "cluster-name")).Trim();
         Wait.UntilHolds(() => dev.Output.ShouldContain($"--cluster-name={name}", Case.Sensitive, "the command that brings it back"));
@@ -55,7 +59,8 @@ public sealed class DevTests(ITestOutputHelper output)
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(Nodes + 2), peerPort = FreePorts.Take(Nodes + 2), httpPort = FreePorts.Take(Nodes + 2);
-        string[] options = [$"--port={port}", $"--peer-port={peerPort}", $"--http-port={httpPort}", $"--data={root.Sub("data")}", "--partitions=16", "--durability=os"];
+        string[] options = [$"--port={port}", $"--peer-port={peerPort}", $"--http-port={httpPort}",
+            $"--data={root.Sub("data")}", "--partitions=16", "--durability=os"];
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using (Socket outgoing = ConnectFrom(port + 1, listener))
@@ -109,7 +114,9 @@ public sealed class DevTests(ITestOutputHelper output)
         int port = FreePorts.Take(Nodes), peerPort = FreePorts.Take(Nodes), httpPort = FreePorts.Take(Nodes);
         using TorcProcess dev = TorcProcess.Start(
             "dev", $"--port={port}", $"--peer-port={peerPort}", $"--http-port={httpPort}", $"--data={root.Sub("data")}");
-        Wait.Until("the table of endpoints", () => dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal), null, () => dev.Output + dev.Errors);
+        Wait.Until("the table of endpoints",
+            () => dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal),
+            null, () => dev.Output + dev.Errors);
         int[] processes = [.. Enumerable.Range(0, Nodes).Select(node => ProcessOf(dev.Output, port + node))];
 
         dev.Kill();
@@ -117,7 +124,10 @@ public sealed class DevTests(ITestOutputHelper output)
         Wait.Until("its nodes to stop", () => !processes.Any(IsAlive));
     }
 
-    /// <summary>As the system gives a port to a connection that asks for none: no other socket may have it meanwhile.</summary>
+    /// <summary>
+    /// Occupies a port with an outgoing connection. SO_REUSEADDR is off, as for an ephemeral port, so no other socket
+    /// can bind it.
+    /// </summary>
     private static Socket ConnectFrom(int port, TcpListener listener)
     {
         const int socketLevel = 1, reuseAddress = 2;
@@ -138,9 +148,12 @@ public sealed class DevTests(ITestOutputHelper output)
         return process;
     }
 
-    /// <summary>Gives a shell the first commands that it tells a person to try, as they stand; the first line of what each says.</summary>
+    /// <summary>
+    /// Runs the example commands from the output verbatim in a shell, and returns the first line that each prints.
+    /// </summary>
     private static string[] TypeWhatItNames(string output) =>
-        [.. output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal)).Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output.Split('\n')[0])];
+        [.. output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))
+            .Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output.Split('\n')[0])];
 
     /// <summary>The process id in the line of the table that shows a node's port for clients.</summary>
     private static int ProcessOf(string table, int port)

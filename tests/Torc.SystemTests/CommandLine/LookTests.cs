@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>What shows a cluster's state to people and programs.</summary>
+/// <summary>Tests the commands and HTTP endpoints that show a cluster's state.</summary>
 [Collection(SharedClusterTests.Name)]
 public sealed class LookTests(SharedCluster shared)
 {

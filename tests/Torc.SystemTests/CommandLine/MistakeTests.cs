@@ -6,7 +6,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>A mistake on the command line ends in one line that names it and says what to do.</summary>
+/// <summary>Tests that a command-line error produces one line that describes the problem and its remedy.</summary>
 public sealed class MistakeTests
 {
     [SystemTheory]
@@ -60,7 +60,9 @@ public sealed class MistakeTests
         line.ShouldContain($"{taken} is in use");
     }
 
-    /// <summary>HTTP listens on all addresses of both kinds then, and one of them is taken.</summary>
+    /// <summary>
+    /// With <c>--bind=::</c>, HTTP listens on all IPv4 and IPv6 addresses, and the port is in use only for IPv4.
+    /// </summary>
     [SystemFact]
     public void A_port_that_is_taken_on_another_address_only_is_named()
     {

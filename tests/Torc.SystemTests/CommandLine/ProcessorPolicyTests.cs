@@ -3,7 +3,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>What <c>--processor-policy</c> makes of a node's threads, as the system sees them.</summary>
+/// <summary>Tests that <c>--processor-policy</c> sets the Linux scheduling policy of a node's threads.</summary>
 public sealed class ProcessorPolicyTests
 {
     private const int Other = 0;

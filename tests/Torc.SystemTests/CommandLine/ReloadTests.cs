@@ -4,7 +4,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.CommandLine;
 
-/// <summary>A node reads its settings file again on SIGHUP, and goes on whatever is in it.</summary>
+/// <summary>Tests that a node reloads its settings file on SIGHUP, and keeps running if the file is invalid.</summary>
 public sealed class ReloadTests
 {
     [SystemFact]
@@ -19,12 +19,15 @@ public sealed class ReloadTests
 
         File.WriteAllText(file, "maxclients = 60\nrack = there\n");
         node.Signal(Signals.HangUp);
-        Wait.Until("what needs a restart to be told", () => node.Errors.Contains("rack (", StringComparison.Ordinal), null, () => node.Errors);
+        Wait.Until("the warning that a setting needs a restart",
+            () => node.Errors.Contains("rack (", StringComparison.Ordinal), null, () => node.Errors);
         MaxClients(client).ShouldBe("60");
 
         File.WriteAllText(file, "maxclients = many\n");
         node.Signal(Signals.HangUp);
-        Wait.Until("the mistake to be told", () => node.Errors.Contains("nothing was changed: maxclients", StringComparison.Ordinal), null, () => node.Errors);
+        Wait.Until("the error to be logged",
+            () => node.Errors.Contains("nothing was changed: maxclients", StringComparison.Ordinal),
+            null, () => node.Errors);
         MaxClients(client).ShouldBe("60");
         cluster[0].StopCleanly();
     }

@@ -15,7 +15,8 @@ public sealed class SqlCommandTests(SharedCluster shared)
     {
         using var root = new TemporaryDirectory();
         string file = root.Sub("teas.sql");
-        File.WriteAllText(file, "\uFEFFCREATE TABLE shell_teas (id integer PRIMARY KEY, name text);\r\nINSERT INTO shell_teas\r\n  VALUES (1, 'a;é'), (2, NULL);\r\n" +
+        File.WriteAllText(file, "\uFEFFCREATE TABLE shell_teas (id integer PRIMARY KEY, name text);\r\n" +
+            "INSERT INTO shell_teas\r\n  VALUES (1, 'a;é'), (2, NULL);\r\n" +
             "SELECT id,\r\n  nome FROM shell_teas;\r\nDELETE FROM shell_teas;\r\n");
 
         ToolResult failed = Sql("", "--file", file);
@@ -23,7 +24,8 @@ public sealed class SqlCommandTests(SharedCluster shared)
         (failed.ExitCode, failed.Output).ShouldBe((ExitCode.Failed, "CREATE TABLE\nINSERT 0 2\n"));
         failed.Errors.ShouldStartWith($"{file}:5: ERROR: column \"nome\" does not exist (SQLSTATE 42703)\n    nome FROM shell_teas\n    ^\n");
         Sql("BEGIN; DELETE FROM shell_teas;").ExitCode.ShouldBe(ExitCode.Failed);
-        Sql("", "SELECT *, id = 1 AS first FROM shell_teas ORDER BY id", "--json").Output.ShouldBe("{\"id\":1,\"name\":\"a;é\",\"first\":true}\n{\"id\":2,\"name\":null,\"first\":false}\n");
+        Sql("", "SELECT *, id = 1 AS first FROM shell_teas ORDER BY id", "--json").Output
+            .ShouldBe("{\"id\":1,\"name\":\"a;é\",\"first\":true}\n{\"id\":2,\"name\":null,\"first\":false}\n");
         string described = Sql("\\dt\n\\d shell_teas\nBEGIN; COMMIT; DROP TABLE shell_teas", "--csv").ShouldSucceed().Output;
         described.ShouldContain("\nshell_teas\n");
         described.ShouldEndWith("column,type,nullable,default\nid,integer,NO,\nname,text,YES,\n");
@@ -43,7 +45,8 @@ public sealed class SqlCommandTests(SharedCluster shared)
     {
         using var state = new TemporaryDirectory();
 
-        Tool.Run("env", [$"XDG_STATE_HOME={state.Path}", Tool.Python, Path.Combine(Tool.Scripts, "python", "sql_terminal.py"), "dotnet", .. Command]).ShouldSucceed();
+        Tool.Run("env", [$"XDG_STATE_HOME={state.Path}", Tool.Python,
+            Path.Combine(Tool.Scripts, "python", "sql_terminal.py"), "dotnet", .. Command]).ShouldSucceed();
 
         File.ReadLines(state.Sub("torc/history-sql")).First().ShouldBe("SELECT 6 * 7, repeat('x', 45) || chr(27);");
     }

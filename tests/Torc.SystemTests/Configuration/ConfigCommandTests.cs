@@ -13,7 +13,8 @@ public sealed class ConfigCommandTests(SharedCluster shared)
         using RespClient client = shared.Cluster[1].Connect();
         client.Call("SET", "cli:prod:Page", "size 10\nsort name");
 
-        Tool.RunWithInput("size 25\nsort name", "dotnet", Words("set", "cli:prod:Page", "-", "--note", "fewer [requests]")).ShouldSucceed().Output.ShouldBe("cli:prod:Page is at version 2.\n");
+        Tool.RunWithInput("size 25\nsort name", "dotnet", Words("set", "cli:prod:Page", "-", "--note", "fewer [requests]"))
+            .ShouldSucceed().Output.ShouldBe("cli:prod:Page is at version 2.\n");
         Config("diff", "cli:prod:Page").ShouldBe("- size 10\n+ size 25\n");
         Config("delete", "cli:prod:Page").ShouldContain("version 3");
         Config("rollback", "cli:prod:Page", "1").ShouldContain("version 4");
@@ -27,7 +28,8 @@ public sealed class ConfigCommandTests(SharedCluster shared)
         Refusal("get", "cli:none").ShouldContain("there is no key");
         Config("set", "{cli:prod:Page}", "@alice").ShouldContain("version 1");
         client.Text("GET", "{cli:prod:Page}").ShouldBe("@alice");
-        client.Call("DEL", "cli:prod:Page", "{cli:prod:Page}", "cli:test:Mail", "torc:history:{cli:prod:Page}", "torc:history::{cli:prod:Page}").Integer.ShouldBe(5);
+        client.Call("DEL", "cli:prod:Page", "{cli:prod:Page}", "cli:test:Mail", "torc:history:{cli:prod:Page}",
+            "torc:history::{cli:prod:Page}").Integer.ShouldBe(5);
     }
 
     private string[] Words(params string[] words) => [TorcProcess.Executable, "config", .. words, $"--node=127.0.0.1:{shared.Cluster[0].Port}"];

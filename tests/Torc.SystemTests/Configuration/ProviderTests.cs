@@ -10,16 +10,22 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Configuration;
 
-/// <summary>Torc.Extensions in this process and in its sample, against real nodes.</summary>
+/// <summary>
+/// Tests the configuration provider of Torc.Extensions against real nodes, both in this process and in the sample
+/// application.
+/// </summary>
 public sealed class ProviderTests
 {
     [SystemFact]
     public async Task A_program_follows_its_keys_and_keeps_them_while_no_node_answers()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
-        Write(cluster[0], ["SET", "shop:Page", "\uFEFF{\"Size\": 10, \"Sort\": [\"name\", null], /* why */ }"], ["SET", "shop:Page:Size", "25"], ["HSET", "shop:Mail", "Host", "hub"],
-            ["SET", "shop:Format", "{Level} {Message}"], ["RPUSH", "shop:Hosts", "a", "b"], ["JSON.SET", "shop:Limits", "$", """{"On":true}"""], ["XADD", "shop:Log", "*", "a", "b"],
-            ["SET", "flags:Half", """{"EnabledFor":[{"Name":"Percentage","Parameters":{"Value":100}}]}"""], ["ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "~flags:*", "+torc.watch", "+@connection"]);
+        Write(cluster[0], ["SET", "shop:Page", "\uFEFF{\"Size\": 10, \"Sort\": [\"name\", null], /* why */ }"],
+            ["SET", "shop:Page:Size", "25"], ["HSET", "shop:Mail", "Host", "hub"],
+            ["SET", "shop:Format", "{Level} {Message}"], ["RPUSH", "shop:Hosts", "a", "b"],
+            ["JSON.SET", "shop:Limits", "$", """{"On":true}"""], ["XADD", "shop:Log", "*", "a", "b"],
+            ["SET", "flags:Half", """{"EnabledFor":[{"Name":"Percentage","Parameters":{"Value":100}}]}"""],
+            ["ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "~flags:*", "+torc.watch", "+@connection"]);
         string connection = $"127.0.0.1:{FreePorts.Take()},127.0.0.1:{cluster[0].Port},user=shop,password=secret";
         using var configuration = new ConfigurationManager();
         configuration.AddTorc(connection, "shop:", Patient).AddTorcFeatureFlags(connection, "flags:", Patient);
@@ -28,9 +34,12 @@ public sealed class ProviderTests
         await using ServiceProvider program = services.AddHealthChecks().AddTorc().Services.BuildServiceProvider();
         HealthStatus Health() => program.GetRequiredService<HealthCheckService>().CheckHealthAsync().Result.Status;
         bool IsOn(string flag) => program.GetRequiredService<IFeatureManager>().IsEnabledAsync(flag).Result;
-        using IDisposable faulty = ChangeToken.OnChange(((IConfiguration)configuration).GetReloadToken, static () => throw new InvalidOperationException("a listener's own fault"));
+        using IDisposable faulty = ChangeToken.OnChange(((IConfiguration)configuration).GetReloadToken,
+            static () => throw new InvalidOperationException("a listener's own fault"));
 
-        string.Join(' ', configuration.AsEnumerable().Where(static pair => pair.Value is not null && !pair.Key.StartsWith("Feature", StringComparison.Ordinal)).Select(static pair => $"{pair.Key}={pair.Value}").Order(StringComparer.Ordinal))
+        string.Join(' ', configuration.AsEnumerable()
+            .Where(static pair => pair.Value is not null && !pair.Key.StartsWith("Feature", StringComparison.Ordinal))
+            .Select(static pair => $"{pair.Key}={pair.Value}").Order(StringComparer.Ordinal))
             .ShouldBe("Format={Level} {Message} Hosts:0=a Hosts:1=b Limits:On=True Mail:Host=hub Page:Size=25 Page:Sort:0=name");
         (IsOn("Half"), IsOn("Sale"), Health()).ShouldBe((true, false, HealthStatus.Healthy));
         Write(cluster[0], ["SET", "flags:Sale", "true"], ["DEL", "shop:Page:Size"]);
@@ -49,7 +58,9 @@ public sealed class ProviderTests
     {
         using TorcCluster cluster = TorcCluster.Prepare(1);
         IConfigurationRoot Build(bool isOptional) =>
-            new ConfigurationBuilder().AddTorc($"127.0.0.1:{cluster[0].Port}", "shop:", source => (source.Optional, source.StartTimeout) = (isOptional, TimeSpan.FromMilliseconds(300))).Build();
+            new ConfigurationBuilder().AddTorc($"127.0.0.1:{cluster[0].Port}", "shop:",
+                source => (source.Optional, source.StartTimeout) = (isOptional, TimeSpan.FromMilliseconds(300)))
+                .Build();
 
         Should.Throw<InvalidOperationException>(() => Build(isOptional: false)).Message.ShouldContain("Start a node, or set Optional");
         using var configuration = (ConfigurationRoot)Build(isOptional: true);
@@ -66,7 +77,10 @@ public sealed class ProviderTests
         using TorcCluster cluster = TorcCluster.Start(1);
         using var web = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://127.0.0.1:{FreePorts.Take()}") };
         using TorcProcess sample = TorcProcess.StartOther(
-            "dotnet", AppContext.BaseDirectory, Checkout.Sub($"samples/Flags/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Flags.dll"), $"--urls={web.BaseAddress}", $"--ConnectionStrings:torc=127.0.0.1:{cluster[0].Port}");
+            "dotnet", AppContext.BaseDirectory,
+            Checkout.Sub(
+                $"samples/Flags/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Flags.dll"),
+            $"--urls={web.BaseAddress}", $"--ConnectionStrings:torc=127.0.0.1:{cluster[0].Port}");
         Wait.Until("the sample listens", () => sample.Output.Contains("Now listening", StringComparison.Ordinal), details: () => sample.Errors);
         string Get(string path) => web.GetStringAsync(path).Result;
 

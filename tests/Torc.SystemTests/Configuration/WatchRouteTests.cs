@@ -8,7 +8,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Configuration;
 
-/// <summary>Server-sent events, read by .NET's own parser.</summary>
+/// <summary>Tests the server-sent events of <c>/v1/watch</c>, using .NET's SSE parser.</summary>
 public sealed class WatchRouteTests : IDisposable
 {
     private readonly HttpClient _web = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Patience };
@@ -23,7 +23,9 @@ public sealed class WatchRouteTests : IDisposable
         client.Call("MSET", "c:a", "1", "c:b", "two\nlines é", "other", "1");
 
         using HttpResponseMessage first = Get(cluster[0], "prefix=c:");
-        using IEnumerator<SseItem<string>> events = SseParser.Create(first.Content.ReadAsStream(TestContext.Current.CancellationToken)).Enumerate().GetEnumerator();
+        using IEnumerator<SseItem<string>> events =
+            SseParser.Create(first.Content.ReadAsStream(TestContext.Current.CancellationToken))
+            .Enumerate().GetEnumerator();
         (first.Content.Headers.ContentType!.MediaType, Next(events)).ShouldBe(("text/event-stream", "1: c:a string 1, c:b string two\nlines é"));
         client.Call("HSET", "c:h", "f", "v");
         Next(events).ShouldBe("""0: c:h hash {"f":"v"}""");
@@ -32,7 +34,9 @@ public sealed class WatchRouteTests : IDisposable
         cluster[0].StopCleanly();
         client.Call("DEL", "c:a").Integer.ShouldBe(1);
         using HttpResponseMessage second = Get(cluster[1], "prefix=c:&from=0", ("Last-Event-ID", id));
-        using IEnumerator<SseItem<string>> later = SseParser.Create(second.Content.ReadAsStream(TestContext.Current.CancellationToken)).Enumerate().GetEnumerator();
+        using IEnumerator<SseItem<string>> later =
+            SseParser.Create(second.Content.ReadAsStream(TestContext.Current.CancellationToken))
+            .Enumerate().GetEnumerator();
         Next(later).ShouldBe("0: c:a none ");
 
         second.Dispose();
@@ -52,7 +56,8 @@ public sealed class WatchRouteTests : IDisposable
             return (int)answer.StatusCode;
         }
 
-        static (string, string) Login(string words) => ("Authorization", new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(words))).ToString());
+        static (string, string) Login(string words) => ("Authorization",
+            new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(words))).ToString());
 
         (Code("prefix=&db=3"), Code(""), Code("prefix=a&prefix=b"), Code("prefix=a&from=x"), Code("prefix=a&db=x")).ShouldBe((200, 400, 400, 400, 400));
         (Code("prefix=a", ("Host", "rebound.example")), Code("prefix=a", ("X-Forwarded-For", "192.0.2.1"))).ShouldBe((403, 403));
@@ -70,7 +75,8 @@ public sealed class WatchRouteTests : IDisposable
     {
         Task.Run(events.MoveNext).WaitAsync(Wait.Patience).Result.ShouldBeTrue();
         var data = JsonElement.Parse(events.Current.Data);
-        return $"{data.GetProperty("reset")}: {string.Join(", ", data.GetProperty("changes").EnumerateArray().Select(static change => string.Join(' ', change.EnumerateArray())).Order(StringComparer.Ordinal))}";
+        return $"{data.GetProperty("reset")}: {string.Join(", ", data.GetProperty("changes").EnumerateArray()
+            .Select(static change => string.Join(' ', change.EnumerateArray())).Order(StringComparer.Ordinal))}";
     }
 
     private HttpResponseMessage Get(TorcNode node, string query, params (string Name, string Value)[] headers)

@@ -6,14 +6,14 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>One INCR. Times are those of <see cref="Stopwatch"/>.</summary>
-/// <param name="Key">What it counted.</param>
-/// <param name="Sent">Before it was sent.</param>
-/// <param name="Answered">After its answer came; 0 when none did.</param>
-/// <param name="Number">Its answer.</param>
+/// <summary>The record of one INCR, with <see cref="Stopwatch"/> timestamps.</summary>
+/// <param name="Key">The key that was incremented.</param>
+/// <param name="Sent">The time just before the command was sent.</param>
+/// <param name="Answered">The time just after a successful reply, or 0 if there was none.</param>
+/// <param name="Number">The value that INCR returned.</param>
 internal sealed record Increment(string Key, long Sent, long Answered, long Number);
 
-/// <summary>Sends INCRs at a steady rate: many of one key that all clients count, some of a few others, and some of a key of its own.</summary>
+/// <summary>Sends INCRs at a steady rate to one hot key, a few shared keys, and a private key.</summary>
 internal sealed class CountingClient(int number, TorcNode node, int seed, double perSecond) : NodeClient(node)
 {
     private const int BatchMax = 15;
@@ -51,7 +51,10 @@ internal sealed class CountingClient(int number, TorcNode node, int seed, double
         Rest(keys.Length);
     }
 
-    /// <summary>Until the next command is due. A client that is late sends on at once, but does not make up for more than a moment.</summary>
+    /// <summary>
+    /// Sleeps until the next command is due. A client that has fallen behind continues immediately, but catches up by
+    /// at most <see cref="LateMax"/>.
+    /// </summary>
     private void Rest(int commands)
     {
         long now = Stopwatch.GetTimestamp();

@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Sends short pipelines of a <see cref="SharedHistory"/>, and writes down what it is told.</summary>
+/// <summary>Sends short random pipelines, and records the replies in a <see cref="SharedHistory"/>.</summary>
 internal sealed class HistoryClient(TorcNode node, SharedHistory history, int seed) : NodeClient(node)
 {
     private const int PipelineMax = 3;

@@ -8,14 +8,17 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// What clients are told of a key while nodes die, pause and lose each other fits one order of all commands on it (<see cref="OrderChecker"/>). <c>TORC_NIGHTLY=1</c> looks for longer.
+/// Checks that the history of each key is linearizable (<see cref="OrderChecker"/>) while nodes are killed, paused and
+/// partitioned. <c>TORC_NIGHTLY=1</c> runs longer.
 /// </summary>
 public sealed class HistoryTests(ITestOutputHelper output)
 {
     private const int ClientsPerNode = 3;
     private const int OperationsMin = 300;
 
-    /// <summary>Most are over before anybody notices, some are not.</summary>
+    /// <summary>
+    /// The longest fault. Most faults end before the failure detector notices them, but some last longer.
+    /// </summary>
     private const int FaultMsMax = 5_000;
 
     private static readonly TimeSpan Time = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? TimeSpan.FromMinutes(3) : TimeSpan.FromSeconds(8);
@@ -53,7 +56,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
     public void So_have_SET_and_DEL_in_a_linearizable_keyspace_of_five_nodes_that_die_pause_and_lose_each_other()
     {
         using var network = new TestNetwork(5);
-        using TorcCluster cluster = TorcCluster.StartInNetwork(5, dataCentres: 1, "--durability=os", "--partitions=16", "--read-consistency=one", "--write-consistency=one");
+        using TorcCluster cluster = TorcCluster.StartInNetwork(5, dataCentres: 1,
+            "--durability=os", "--partitions=16", "--read-consistency=one", "--write-consistency=one");
         using (RespClient client = cluster[0].Connect())
             Wait.UntilHolds(() => client.Text("TORC.CLUSTER", "POLICY", "0", "linearizable").ShouldBe("OK"));
         Run(cluster, isLinearizable: true, fault: (fault, node, clients, random) =>
@@ -80,7 +84,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         var random = new Random(seed);
         var history = new SharedHistory(withPlainWrites: isLinearizable);
-        HistoryClient[] clients = [.. Enumerable.Range(0, ClientsPerNode * cluster.Nodes.Length).Select(number => new HistoryClient(cluster[number % cluster.Nodes.Length], history, seed + number))];
+        HistoryClient[] clients = [.. Enumerable.Range(0, ClientsPerNode * cluster.Nodes.Length)
+            .Select(number => new HistoryClient(cluster[number % cluster.Nodes.Length], history, seed + number))];
         foreach (HistoryClient client in clients)
             client.Start();
         int faults = 0;
@@ -96,10 +101,13 @@ public sealed class HistoryTests(ITestOutputHelper output)
         }
         IReadOnlyList<Operation> all = history.Operations;
         int answered = all.Count(static operation => operation.Outcome is OperationOutcome.Done or OperationOutcome.NotApplied);
-        Figures.Report(output, $"histories, seed {seed}: {all.Count} commands, {answered} answered, {all.Count(static operation => operation.Outcome == OperationOutcome.Refused)} refused, {faults} faults");
+        Figures.Report(output, $"histories, seed {seed}: {all.Count} commands, {answered} answered, "
+            + $"{all.Count(static operation => operation.Outcome == OperationOutcome.Refused)} refused, "
+            + $"{faults} faults");
         clients.Select(static client => client.Problem).Where(static problem => problem is not null).ShouldBeEmpty($"seed {seed}");
         answered.ShouldBeGreaterThan(OperationsMin);
-        OrderChecker.Check(all, new OrderOptions { WithPlainWrites = isLinearizable }).Select(static violation => violation.ToString()).ShouldBeEmpty($"seed {seed}");
+        OrderChecker.Check(all, new OrderOptions { WithPlainWrites = isLinearizable })
+            .Select(static violation => violation.ToString()).ShouldBeEmpty($"seed {seed}");
     }
 
     private static int FaultMs(Random random) => random.Next(FaultMsMax) / (1 + random.Next(5));

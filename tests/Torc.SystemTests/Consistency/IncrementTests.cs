@@ -7,14 +7,17 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Counters that clients of all nodes share, while one node after the other is killed. <c>TORC_KILL_TEST=full</c> kills more.</summary>
+/// <summary>
+/// Tests counters that the clients of all nodes share, while the nodes are killed in turn. <c>TORC_KILL_TEST=full</c>
+/// runs more kills.
+/// </summary>
 public sealed class IncrementTests(ITestOutputHelper output)
 {
     private const int ClientsPerNode = 3;
     private const double IncrementsPerSecond = 1_000;
     private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(5);
 
-    /// <summary>After a node is ready the others hear that its copies count.</summary>
+    /// <summary>The time that the other nodes need to learn that a restarted node's replicas are in sync.</summary>
     internal static readonly TimeSpan HeardOf = TimeSpan.FromSeconds(1);
 
     [SystemFact]
@@ -23,7 +26,8 @@ public sealed class IncrementTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(3);
         int count = ClientsPerNode * cluster.Nodes.Length;
-        CountingClient[] clients = [.. Enumerable.Range(0, count).Select(number => new CountingClient(number, cluster[number % cluster.Nodes.Length], seed, IncrementsPerSecond / count))];
+        CountingClient[] clients = [.. Enumerable.Range(0, count).Select(number =>
+            new CountingClient(number, cluster[number % cluster.Nodes.Length], seed, IncrementsPerSecond / count))];
         var elapsed = Stopwatch.StartNew();
         foreach (CountingClient client in clients)
             client.Start();
@@ -42,7 +46,8 @@ public sealed class IncrementTests(ITestOutputHelper output)
                 client.Stop();
         }
         Increment[] all = [.. clients.SelectMany(static client => client.Increments)];
-        Figures.Report(output, $"counters, seed {seed}: {all.Length} INCRs in {elapsed.Elapsed.TotalSeconds:0} s, {all.Count(static one => one.Answered == 0)} without an answer, "
+        Figures.Report(output, $"counters, seed {seed}: {all.Length} INCRs in {elapsed.Elapsed.TotalSeconds:0} s, "
+            + $"{all.Count(static one => one.Answered == 0)} without an answer, "
             + $"{KillScale.Chosen.KillsOfCounters} kills, the slowest answer after {Slowest(all).TotalMilliseconds:0} ms");
         clients.Select(static client => client.Problem).Where(static problem => problem is not null).ShouldBeEmpty($"seed {seed}");
         using RespClient reader = cluster[0].Connect();
@@ -57,7 +62,7 @@ public sealed class IncrementTests(ITestOutputHelper output)
         value.ShouldBeInRange(answered.Length, sent.Length, key);
         answered[^1].Number.ShouldBeLessThanOrEqualTo(value, key);
 
-        // From the greatest number down: none was over before a lesser one was sent.
+        // Check real-time order: no INCR may complete before an INCR with a smaller result was sent.
         long firstAnswer = long.MaxValue;
         foreach (Increment one in answered.Reverse())
         {
@@ -66,5 +71,6 @@ public sealed class IncrementTests(ITestOutputHelper output)
         }
     }
 
-    private static TimeSpan Slowest(Increment[] all) => all.Where(static one => one.Answered != 0).Max(static one => Stopwatch.GetElapsedTime(one.Sent, one.Answered));
+    private static TimeSpan Slowest(Increment[] all) =>
+        all.Where(static one => one.Answered != 0).Max(static one => Stopwatch.GetElapsedTime(one.Sent, one.Answered));
 }

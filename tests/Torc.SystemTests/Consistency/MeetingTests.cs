@@ -4,11 +4,16 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>An acknowledged SET that meets an INCR through another node is never gone. <c>TORC_NIGHTLY=1</c> lets a million meet, and more while a node dies again and again.</summary>
+/// <summary>
+/// Tests that an acknowledged SET is never lost when it races with an INCR on another node. <c>TORC_NIGHTLY=1</c> runs
+/// a million races, and more while a node is killed repeatedly.
+/// </summary>
 public sealed class MeetingTests(ITestOutputHelper output)
 {
     private const int UpMsMax = 500;
-    private static readonly (int Meetings, int Kills) Scale = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? (1_000_000, 20) : (100_000, 1);
+    // The number of races (a SET meeting an INCR) with all nodes up, and the number of kills afterward.
+    private static readonly (int Meetings, int Kills) Scale =
+        Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? (1_000_000, 20) : (100_000, 1);
 
     [SystemFact]
     public void A_write_that_meets_an_increment_is_there_before_it_or_after_it()
@@ -49,11 +54,14 @@ public sealed class MeetingTests(ITestOutputHelper output)
         do
             meetings.Run();
         while (!isEnough(meetings));
-        Figures.Report(output, $"a SET meets an INCR {when}: {meetings.Count} times in {elapsed.Elapsed.TotalSeconds:0.0} s, the SET was first {meetings.WritesFirst} times, none lost, {meetings.Untold} INCRs untold");
+        Figures.Report(output, $"SET racing with INCR {when}: {meetings.Count} races in "
+            + $"{elapsed.Elapsed.TotalSeconds:0.0} s, the SET was first {meetings.WritesFirst} times, none lost, "
+            + $"{meetings.Untold} INCRs with an unknown outcome");
         if (nodes.Length < 3)
         {
-            meetings.Untold.ShouldBeLessThanOrEqualTo(Scale.Kills * Meetings.Keys, "only what was under way when a node died");
-            return; // after a second, perhaps: too few to ask that either came first
+            meetings.Untold.ShouldBeLessThanOrEqualTo(
+                Scale.Kills * Meetings.Keys, "only INCRs in flight during a kill may have an unknown outcome");
+            return; // This phase may last only a second, which is too short to require that both orders occur.
         }
         meetings.Untold.ShouldBe(0);
         meetings.WritesFirst.ShouldBeGreaterThan(0);

@@ -6,13 +6,17 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// Of each key a SET through one node and an INCR through another, sent in the same moment. One of them came first: the INCR tells which, and the value has to agree.
+/// Races a SET on one node against an INCR on another, for many keys. The INCR's reply shows which command ran first,
+/// and the final value must agree with that order.
 /// </summary>
 internal sealed class Meetings : IDisposable
 {
     internal const int Keys = 1_000;
 
-    /// <summary>Between the numbers that are written: more than a round adds.</summary>
+    /// <summary>
+    /// The gap between the values of successive SETs. It exceeds what an INCR adds, so that every result is
+    /// unambiguous.
+    /// </summary>
     private const int Step = 10;
 
     private readonly RespClient[] _clients;
@@ -21,8 +25,8 @@ internal sealed class Meetings : IDisposable
     private readonly string[] _replies = new string[Keys];
     private int _round;
 
-    /// <param name="name">Of its keys.</param>
-    /// <param name="nodes">That take commands all the time.</param>
+    /// <param name="name">The prefix of the keys.</param>
+    /// <param name="nodes">The nodes to send commands to, which must stay up.</param>
     internal Meetings(string name, IEnumerable<TorcNode> nodes)
     {
         _keys = [.. Enumerable.Range(0, Keys).Select(key => string.Create(CultureInfo.InvariantCulture, $"{name}:{key}"))];
@@ -33,7 +37,10 @@ internal sealed class Meetings : IDisposable
 
     internal int IncrementsFirst { get; private set; }
 
-    /// <summary>INCRs of which nobody can say whether they counted: their coordinator died, and the SET is all that is left (docs/reference/errors.md).</summary>
+    /// <summary>
+    /// The number of INCRs with an unknown outcome, because their coordinator died and the SET overwrote the evidence
+    /// (see docs/reference/errors.md).
+    /// </summary>
     internal int Untold { get; private set; }
 
     internal int Count => _round * Keys;
@@ -41,8 +48,9 @@ internal sealed class Meetings : IDisposable
     internal void Run()
     {
         _round++;
-        // Each node writes, increments and reads in its turn, and each pair is begun with either of its two.
-        RespClient writer = _clients[_round % _clients.Length], adder = _clients[(_round + 1) % _clients.Length], reader = _clients[(_round / 2 + 2) % _clients.Length];
+        // Rotate the three roles among the nodes, and alternate which command is sent first.
+        RespClient writer = _clients[_round % _clients.Length], adder = _clients[(_round + 1) % _clients.Length],
+            reader = _clients[(_round / 2 + 2) % _clients.Length];
         long written = (long)_round * Step;
         string text = written.ToString(CultureInfo.InvariantCulture);
         foreach (string key in _keys)

@@ -6,8 +6,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// A client with one connection to one node. When the test kills the node, it comes back as soon as the node takes commands again. A connection that ends
-/// at any other time is a problem.
+/// A background client with one connection to one node. When the test kills the node, the client reconnects as soon as
+/// the node accepts commands. A disconnect at any other time is reported as a failure.
 /// </summary>
 internal abstract class NodeClient
 {
@@ -30,7 +30,7 @@ internal abstract class NodeClient
 
     internal void Start() => _thread.Start();
 
-    /// <summary>Does not wait, so that many clients can finish their last commands at the same time.</summary>
+    /// <summary>Asks the client to stop without waiting for it, so that many clients can finish in parallel.</summary>
     internal void RequestStop() => _stop = true;
 
     internal void Stop()
@@ -39,14 +39,16 @@ internal abstract class NodeClient
         _thread.Join();
     }
 
-    /// <summary>kill -9 of a node, of which its clients know, and a restart. Returns when every copy of the node counts again.</summary>
+    /// <summary>
+    /// Kills a node with <see cref="Kill"/>, restarts it, and waits until all its replicas are in sync.
+    /// </summary>
     internal static void KillAndRestart(TorcNode node, IEnumerable<NodeClient> clients)
     {
         Kill(node, clients);
         node.Restart();
     }
 
-    /// <summary>kill -9 of a node, after telling its clients to expect a lost connection.</summary>
+    /// <summary>Kills (SIGKILL) a node, after notifying its clients to expect a disconnect.</summary>
     internal static void Kill(TorcNode node, IEnumerable<NodeClient> clients)
     {
         ExpectDisconnect(node, clients);
@@ -72,7 +74,8 @@ internal abstract class NodeClient
     protected abstract void Send(RespClient connection);
 
     protected void Report(string problem) =>
-        Problem ??= $"client of node {Node.Id}, {Stopwatch.GetElapsedTime(_connected).TotalSeconds:0.00} s after it connected for the {_kills + 1}. time: {problem}";
+        Problem ??= $"client of node {Node.Id}, {Stopwatch.GetElapsedTime(_connected).TotalSeconds:0.00} s "
+            + $"into connection {_kills + 1}: {problem}";
 
     private void Run()
     {
@@ -99,7 +102,7 @@ internal abstract class NodeClient
                 catch (Exception error) when (error is SocketException or IOException)
                 {
                     if (killsBefore == _kills)
-                        Report($"the node lives, and yet: {error.Message}");
+                        Report($"the connection failed although the node was not killed: {error.Message}");
                     connection?.Dispose();
                     connection = null;
                     Thread.Sleep(PauseMs);
@@ -116,7 +119,7 @@ internal abstract class NodeClient
         }
     }
 
-    /// <summary>Null: the node takes no commands yet.</summary>
+    /// <summary>Connects to the node. Returns null if the node does not accept commands yet.</summary>
     private RespClient? Connect()
     {
         RespClient connection = Node.Connect();

@@ -8,7 +8,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// A client names its changes (TORC.REQUEST), loses its connection or its node before it reads an answer, and sends all of them again through another node. Each is made once.
+/// A client sends writes with request IDs (TORC.REQUEST), loses its connection or its node before it reads the replies,
+/// and retries them through another node. Each write must be applied exactly once.
 /// </summary>
 public sealed class RequestIdRetryTests(ITestOutputHelper output)
 {
@@ -37,12 +38,16 @@ public sealed class RequestIdRetryTests(ITestOutputHelper output)
             first.Restart();
             Thread.Sleep(IncrementTests.HeardOf);
         }
-        Figures.Report(output, $"named retries, seed {seed}: of {Keys * ChangesOfKey * CutConnections} whose connection was cut {madeBefore} had been made, "
-            + $"of {Keys * ChangesOfKey * KillScale.Chosen.KillsOfCounters} whose node was killed {madeBeforeKill}; none twice");
+        Figures.Report(output, $"retries with request IDs, seed {seed}: applied before the retry were "
+            + $"{madeBefore} of {Keys * ChangesOfKey * CutConnections} after a disconnect, and {madeBeforeKill} of "
+            + $"{Keys * ChangesOfKey * KillScale.Chosen.KillsOfCounters} after a kill; none twice");
         madeBefore.ShouldBeGreaterThan(0);
     }
 
-    /// <summary>Sends named INCRs of new keys, reads no answer, and sends them again. Gives how many the first node had made when it was left.</summary>
+    /// <summary>
+    /// Sends INCRs with request IDs to new keys, disconnects without reading the replies, and retries them. Returns how
+    /// many had been applied before the retry.
+    /// </summary>
     private static int Retry(string name, TorcNode first, TorcNode second, TorcNode third, Random random, Action thenLose, string details)
     {
         using RespClient again = second.Connect(), reader = third.Connect();

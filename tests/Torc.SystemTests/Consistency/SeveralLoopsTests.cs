@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Event loops compete for the shards, and release each other's turns.</summary>
+/// <summary>
+/// Tests ordering when several event loops compete for the same shards, and one loop may release the replies of a batch
+/// that another loop ran.
+/// </summary>
 public sealed class SeveralLoopsTests
 {
     private const int Clients = 9;

@@ -5,15 +5,18 @@ using Torc.Simulator.Checkers;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// What all clients did and were told. They meet on a few keys, and go on to new ones before the history of one is too long to find its order. Any thread.
+/// A thread-safe record of all clients' operations and replies. The clients contend on a few keys, and move to new keys
+/// before a key's history becomes too long for the linearizability check.
 /// </summary>
-/// <param name="withPlainWrites">SET and DEL, too.</param>
+/// <param name="withPlainWrites">Whether to include unconditional SET and DEL.</param>
 internal sealed class SharedHistory(bool withPlainWrites)
 {
     private const int KeysAtOnce = 3;
     private const int OperationsOfKey = 200;
 
-    /// <summary>SET NX, APPEND, INCR and GETDEL on the same key: every value is a number, until it has grown too long for INCR.</summary>
+    /// <summary>
+    /// The operation mix. All values consist of digits, so INCR works until APPEND has made a value too long.
+    /// </summary>
     private static readonly OperationKind[] Kinds =
     [
         OperationKind.Read, OperationKind.Read, OperationKind.Read, OperationKind.Increment, OperationKind.Increment, OperationKind.Increment,
@@ -26,15 +29,15 @@ internal sealed class SharedHistory(bool withPlainWrites)
     private readonly List<Operation> _operations = [];
     private int _observers;
 
-    /// <summary>To be read when all clients have stopped.</summary>
+    /// <summary>The recorded operations. Read them only after all clients have stopped.</summary>
     internal IReadOnlyList<Operation> Operations => _operations;
 
     internal long NowMicros => (long)Stopwatch.GetElapsedTime(_start).TotalMicroseconds;
 
-    /// <summary>For a new connection.</summary>
+    /// <summary>Returns the ID that identifies a new connection (an observer) in the history.</summary>
     internal int NextObserver() => Interlocked.Increment(ref _observers);
 
-    /// <summary>The next command of a connection.</summary>
+    /// <summary>Chooses a connection's next operation, and records its start.</summary>
     internal Operation Begin(int observer, Random random)
     {
         OperationKind kind = _kinds[random.Next(_kinds.Length)];
@@ -45,11 +48,13 @@ internal sealed class SharedHistory(bool withPlainWrites)
             {
                 Id = id,
                 Observer = observer,
-                // The simulator takes keys that begin with h, l, s and z for collections.
+                // The simulator's checker treats keys that begin with h, l, s or z as collections, so avoid those.
                 Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsOfKey)}:{random.Next(KeysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,
-                Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write ? random.Next(10, 100).ToString(CultureInfo.InvariantCulture) : null,
+                Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write
+                    ? random.Next(10, 100).ToString(CultureInfo.InvariantCulture)
+                    : null,
             };
             _operations.Add(operation);
             return operation;

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Moves money between accounts of one hash tag, counts its transfers in the same unit, and looks at all accounts in between.</summary>
+/// <summary>
+/// Transfers money between accounts that share a hash tag, and counts each transfer in the same transaction. Between
+/// transfers, it checks the total balance.
+/// </summary>
 internal sealed class TransferClient(int number, TorcNode node, int seed) : NodeClient(node)
 {
     internal const int Accounts = 5, Balance = 1_000;
@@ -23,7 +26,7 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
 
     internal static string AccountAt(int account) => string.Create(CultureInfo.InvariantCulture, $"{{bank}}account:{account}");
 
-    /// <summary>What all accounts have together, seen by one unit. Null: it was refused.</summary>
+    /// <summary>Reads the total of all accounts in one transaction. Returns null on an error reply.</summary>
     internal static long? SumOf(RespClient connection)
     {
         connection.Append("MULTI");
@@ -64,7 +67,7 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
             return;
         Looks++;
         if (sum != Accounts * Balance)
-            Report($"the accounts have {sum} together");
+            Report($"the total balance is {sum}");
     }
 
     private static RespValue LastOf(RespClient connection, int replies)

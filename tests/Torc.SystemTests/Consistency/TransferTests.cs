@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Units of commands on keys of one hash tag, while one node after the other is killed. <c>TORC_KILL_TEST=full</c> kills more.</summary>
+/// <summary>
+/// Tests transactions on keys with one hash tag, while the nodes are killed in turn. <c>TORC_KILL_TEST=full</c> runs
+/// more kills.
+/// </summary>
 public sealed class TransferTests(ITestOutputHelper output)
 {
     private const int Clients = 6;
@@ -41,8 +44,10 @@ public sealed class TransferTests(ITestOutputHelper output)
             foreach (TransferClient client in clients)
                 client.Stop();
         }
-        Figures.Report(output, $"transfers on {nodes} nodes, seed {seed}: {clients.Sum(static client => client.Sent)} sent, {clients.Sum(static client => client.Answered)} answered, "
-            + $"{clients.Sum(static client => client.Looks)} looks at all accounts, {KillScale.Chosen.KillsOfCounters} kills");
+        Figures.Report(output, $"transfers on {nodes} nodes, seed {seed}: "
+            + $"{clients.Sum(static client => client.Sent)} sent, "
+            + $"{clients.Sum(static client => client.Answered)} answered, "
+            + $"{clients.Sum(static client => client.Looks)} audits, {KillScale.Chosen.KillsOfCounters} kills");
         clients.Select(static client => client.Problem).OfType<string>().ShouldBeEmpty($"seed {seed}");
         clients.ShouldAllBe(static client => client.Answered > 0 && client.Looks > 0);
         foreach (TorcNode node in cluster.Nodes)

@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Deploy;
 
-/// <summary><c>samples/Aspire</c> under Aspire's own orchestrator, which is fetched for it: so only with <c>TORC_NIGHTLY=1</c>.</summary>
+/// <summary>
+/// Runs <c>samples/Aspire</c> under Aspire's orchestrator. The orchestrator has to be downloaded, so the test needs
+/// <c>TORC_NIGHTLY=1</c>.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class AspireTests : IDisposable
 {
@@ -19,7 +22,7 @@ public sealed class AspireTests : IDisposable
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "SKIPPED, NOT TESTED: the sample for Aspire runs with TORC_NIGHTLY=1");
         Tool.Compile("build", AppHost, "-c", "Release").ShouldSucceed();
-        // With no more in PATH, Aspire finds no container engine to ask.
+        // PATH contains only these programs, so that Aspire does not find a container engine.
         foreach (string program in (string[])["dotnet", "dirname"])
             File.CreateSymbolicLink(Path.Combine(Directory.CreateDirectory(_root.Sub("bin")).FullName, program), Tool.Find(program));
 
@@ -58,7 +61,8 @@ public sealed class AspireTests : IDisposable
     private TorcProcess Start(params string[] arguments) => TorcProcess.StartOther("env", AppHost,
     [
         $"PATH={_root.Sub("bin")}", "ASPIRE_VERSION_CHECK_DISABLED=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true", "ASPIRE_ALLOW_UNSECURED_TRANSPORT=true",
-        .. ((string[])["ASPNETCORE_URLS", "ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL", "ASPIRE_RESOURCE_SERVICE_ENDPOINT_URL"]).Select(static name => $"{name}=http://localhost:{FreePorts.Take()}"),
+        .. ((string[])["ASPNETCORE_URLS", "ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL", "ASPIRE_RESOURCE_SERVICE_ENDPOINT_URL"])
+        .Select(static name => $"{name}=http://localhost:{FreePorts.Take()}"),
         "dotnet", "bin/Release/net10.0/AppHost.dll", .. arguments,
     ]);
 }

@@ -7,8 +7,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Deploy;
 
 /// <summary>
-/// The container file without an engine: its command and its health check run with its variables, on loopback. <c>TORC_NIGHTLY=1</c> also does what its first stage does,
-/// with only the files that it copies, and runs what comes of that.
+/// Tests the Dockerfile without a container engine, by running its command and health check with its environment
+/// variables on loopback. <c>TORC_NIGHTLY=1</c> also runs the build stage on only the files that it copies, and tests
+/// the resulting binary.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class ContainerTests : IDisposable
@@ -29,10 +30,13 @@ public sealed class ContainerTests : IDisposable
         Arguments("USER").Single().ShouldMatch(@"^[1-9]\d*:[1-9]\d*$");
         string[] variables =
         [
-            .. Arguments("ENV").Select(variable => variable.Replace("/opt/torc:$PATH", $"{programs}:{_root.Sub("image/opt/torc")}:{Tool.SearchPath}", StringComparison.Ordinal)),
+            .. Arguments("ENV").Select(variable => variable.Replace(
+                "/opt/torc:$PATH", $"{programs}:{_root.Sub("image/opt/torc")}:{Tool.SearchPath}",
+                StringComparison.Ordinal)),
             .. node.PortVariables.Select(static pair => $"{pair.Key}={pair.Value}"),
             "TORC_BIND=127.0.0.1", $"TORC_DATA={node.Directory}", "TORC_REQUIREPASS=secret",
-            $"TORC_TLS_CERT_FILE={certificates.CertificateOf(0)}", $"TORC_TLS_KEY_FILE={certificates.KeyOf(0)}", $"TORC_TLS_CA_CERT_FILE={certificates.Authority}",
+            $"TORC_TLS_CERT_FILE={certificates.CertificateOf(0)}", $"TORC_TLS_KEY_FILE={certificates.KeyOf(0)}",
+            $"TORC_TLS_CA_CERT_FILE={certificates.Authority}",
         ];
         ToolResult Check() => Tool.Run("env", [.. variables, .. Words("HEALTHCHECK")]);
         Check().ExitCode.ShouldBe(1);
@@ -59,7 +63,7 @@ public sealed class ContainerTests : IDisposable
         return JsonSerializer.Deserialize<string[]>(arguments[arguments.IndexOf('[', StringComparison.Ordinal)..])!;
     }
 
-    /// <summary>Returns the folder of the program.</summary>
+    /// <summary>Runs the Dockerfile's build stage, and returns the output directory.</summary>
     private string Publish()
     {
         string source = _root.Sub("source");
@@ -69,7 +73,7 @@ public sealed class ContainerTests : IDisposable
         return Path.Combine(source, "out");
     }
 
-    /// <summary>As COPY does, of the files that git does not ignore.</summary>
+    /// <summary>Emulates a COPY instruction, skipping the files that git ignores.</summary>
     private static void Copy(string arguments, string root)
     {
         string[] words = arguments.Split(' ');
@@ -77,7 +81,9 @@ public sealed class ContainerTests : IDisposable
         foreach (string from in words[..^1])
         {
             allowed.ShouldContain("!" + from);
-            foreach (string file in Tool.Run("git", "-C", Checkout.Root, "ls-files", "--cached", "--others", "--exclude-standard", from).ShouldSucceed().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            foreach (string file in Tool.Run(
+                "git", "-C", Checkout.Root, "ls-files", "--cached", "--others", "--exclude-standard", from)
+                .ShouldSucceed().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
                 string to = Path.Join(root, words[^1], file == from ? Path.GetFileName(file) : Path.GetRelativePath(from, file));
                 Directory.CreateDirectory(Path.GetDirectoryName(to)!);

@@ -6,7 +6,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Deploy;
 
-/// <summary>The Debian package, unpacked and never installed. <c>TORC_NIGHTLY=1</c> also has lintian look at it.</summary>
+/// <summary>
+/// Tests the Debian package by unpacking it, without installing it. <c>TORC_NIGHTLY=1</c> also runs lintian.
+/// </summary>
 [Collection(SingleFileTests.Name)]
 [Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class DebianTests(SingleFile single) : IDisposable
@@ -40,13 +42,17 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         string[] calls = [.. Regex.Matches(trace, @"(?m)^\d+ +(\w+)\(").Select(static call => call.Groups[1].Value).Distinct()];
         calls.ShouldContain("fdatasync");
         calls.Except(CallsOf(Unit("SystemCallFilter"))).ShouldBeEmpty();
-        Regex.Matches(trace, @"socket\((AF_\w+)").Select(static call => call.Groups[1].Value).Except(Unit("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
+        Regex.Matches(trace, @"socket\((AF_\w+)").Select(static call => call.Groups[1].Value)
+            .Except(Unit("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
         string[] writable = [$"{Root}/var/lib/{Unit("StateDirectory")}", Unit("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/", "/dev/shm/"];
         Regex.Matches(trace, @"open\w*\((?:AT_FDCWD, )?""(/[^""]*)"", O_(?:WRONLY|RDWR)").Select(static call => call.Groups[1].Value)
             .Where(path => !writable.Any(place => path.StartsWith(place, StringComparison.Ordinal))).ShouldBeEmpty();
     }
 
-    /// <summary>Each program that a script could call is a stand-in that tells its arguments, and finds nothing.</summary>
+    /// <summary>
+    /// Replaces every program that the maintainer scripts call with a stub that logs its arguments and fails all
+    /// lookups.
+    /// </summary>
     [SystemFact]
     public void Installing_starts_nothing_and_purging_keeps_the_data()
     {
@@ -56,7 +62,8 @@ public sealed class DebianTests(SingleFile single) : IDisposable
             File.WriteAllText(Path.Combine(programs, program), $"#!/bin/sh\ncase $1 in passwd | --list) exit 1 ;; esac\necho {program} \"$@\" >&2\n");
             Tool.Run("chmod", "+x", Path.Combine(programs, program)).ShouldSucceed();
         }
-        string Calls(string script, params string[] arguments) => Tool.Run("env", [$"PATH={programs}", Checkout.Sub($"deploy/debian/control/{script}"), .. arguments]).ShouldSucceed().Errors;
+        string Calls(string script, params string[] arguments) => Tool.Run("env",
+            [$"PATH={programs}", Checkout.Sub($"deploy/debian/control/{script}"), .. arguments]).ShouldSucceed().Errors;
 
         string installing = Calls("postinst", "configure", "");
         installing.ShouldMatch("adduser .*--system .* torc\n");
@@ -68,7 +75,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     [SystemFact]
     public void The_single_file_can_assume_the_role_of_a_pod() => Backups.WebIdentityTests.Check(single.Program);
 
-    /// <summary>The script asks a real cluster.</summary>
+    /// <summary>Runs the preinst script against a real cluster.</summary>
     [SystemFact]
     public void An_upgrade_is_refused_while_another_node_is_down()
     {
@@ -92,13 +99,16 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         Upgrade().ShouldSucceed().Errors.ShouldContain("without a check");
     }
 
-    /// <summary>Starts, uses, reloads and stops it as systemd would; its system calls.</summary>
+    /// <summary>Starts, uses, reloads and stops the service as systemd would. Returns the strace output.</summary>
     private string RunService()
     {
         Directory.CreateDirectory($"{Root}/var/lib/{Unit("StateDirectory")}");
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), "", []);
-        string[] variables = [$"TMPDIR={Directory.CreateDirectory(_work.Sub("tmp")).FullName}", .. node.PortVariables.Select(static pair => $"{pair.Key}={pair.Value}")];
-        using TorcProcess traced = TorcProcess.StartOther("env", "/", [.. variables, Tool.Find("strace"), "-f", "-o", _work.Sub("trace"), .. Unit("ExecStart").Split(' '), "--stop-with-input"]);
+        string[] variables = [$"TMPDIR={Directory.CreateDirectory(_work.Sub("tmp")).FullName}",
+            .. node.PortVariables.Select(static pair => $"{pair.Key}={pair.Value}")];
+        using TorcProcess traced = TorcProcess.StartOther("env", "/",
+            [.. variables, Tool.Find("strace"), "-f", "-o", _work.Sub("trace"),
+            .. Unit("ExecStart").Split(' '), "--stop-with-input"]);
         Wait.Until("the service", () => node.TryGet("/readyz") is (HttpStatusCode.OK, _), TimeSpan.FromMinutes(2), () => traced.Errors);
         using RespClient client = node.Connect();
         client.Text("SET", "packed", "1").ShouldBe("OK");
@@ -120,7 +130,8 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     private string Unit(string key) => File.ReadLines(Root + UnitPath).Single(line => line.StartsWith(key + "=", StringComparison.Ordinal))[(key.Length + 1)..];
 
     private void MoveIntoRoot(string file, params string[] paths) =>
-        File.WriteAllText(Root + file, paths.Aggregate(File.ReadAllText(Root + file), (text, path) => text.Replace(path, Root + path, StringComparison.Ordinal)));
+        File.WriteAllText(Root + file, paths.Aggregate(File.ReadAllText(Root + file),
+            (text, path) => text.Replace(path, Root + path, StringComparison.Ordinal)));
 
     private static IEnumerable<string> CallsOf(string group) => Tool.Run("systemd-analyze", "syscall-filter", group).ShouldSucceed().Output
         .Split('\n', StringSplitOptions.TrimEntries).Skip(1).SelectMany(static entry => entry.StartsWith('@') ? CallsOf(entry) : [entry]);

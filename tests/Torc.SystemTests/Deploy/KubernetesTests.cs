@@ -10,7 +10,10 @@ using Torc.Tests.Server.Services.Scaling;
 
 namespace Torc.SystemTests.Deploy;
 
-/// <summary>The manifests of <c>deploy/kubernetes</c>, without Kubernetes: nodes start with the very arguments that a pod gives them, on other addresses.</summary>
+/// <summary>
+/// Tests the manifests in <c>deploy/kubernetes</c> without Kubernetes. Nodes start with the same arguments as in a pod,
+/// but on loopback addresses.
+/// </summary>
 public sealed class KubernetesTests : IDisposable
 {
     private const int Pods = 3;
@@ -23,15 +26,19 @@ public sealed class KubernetesTests : IDisposable
     public void The_objects_fit_together()
     {
         Manifests manifests = Manifests.Render(Folder);
-        JsonElement set = manifests.One("StatefulSet").GetProperty("spec"), pod = set.GetProperty("template").GetProperty("spec"), container = pod.GetProperty("containers")[0];
-        JsonElement peers = manifests.One("Service", set.GetProperty("serviceName").GetString()).GetProperty("spec"), clients = manifests.One("Service", "torc").GetProperty("spec");
+        JsonElement set = manifests.One("StatefulSet").GetProperty("spec"),
+            pod = set.GetProperty("template").GetProperty("spec"), container = pod.GetProperty("containers")[0];
+        JsonElement peers = manifests.One("Service", set.GetProperty("serviceName").GetString()).GetProperty("spec"),
+            clients = manifests.One("Service", "torc").GetProperty("spec");
         JsonElement budget = manifests.One("PodDisruptionBudget").GetProperty("spec");
         string labels = set.GetProperty("template").GetProperty("metadata").GetProperty("labels").GetRawText();
 
         new[] { peers, clients }.Select(static service => service.GetProperty("selector").GetRawText()).ShouldAllBe(selector => selector == labels);
-        new[] { set, budget }.Select(static one => one.GetProperty("selector").GetProperty("matchLabels").GetRawText()).ShouldAllBe(selector => selector == labels);
+        new[] { set, budget }.Select(static one => one.GetProperty("selector").GetProperty("matchLabels").GetRawText())
+            .ShouldAllBe(selector => selector == labels);
         Ports(peers, "port").Concat(Ports(clients, "port")).ShouldBeSubsetOf(Ports(container, "containerPort"));
-        pod.GetProperty("volumes")[0].GetProperty("configMap").GetProperty("name").GetString().ShouldBe(manifests.One("ConfigMap").GetProperty("metadata").GetProperty("name").GetString());
+        pod.GetProperty("volumes")[0].GetProperty("configMap").GetProperty("name").GetString()
+            .ShouldBe(manifests.One("ConfigMap").GetProperty("metadata").GetProperty("name").GetString());
         set.GetProperty("podManagementPolicy").GetString().ShouldBe("Parallel");
         peers.GetProperty("publishNotReadyAddresses").GetBoolean().ShouldBeTrue();
         budget.GetProperty("maxUnavailable").GetInt32().ShouldBe(1);
@@ -41,7 +48,10 @@ public sealed class KubernetesTests : IDisposable
         terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-settings-)\w{10}");
     }
 
-    /// <summary>Neither Helm nor Kustomize reads files outside its own folder.</summary>
+    /// <summary>
+    /// The chart needs copies of the shared files, because neither Helm nor Kustomize reads files outside its own
+    /// folder.
+    /// </summary>
     [SystemTheory]
     [InlineData("deploy/prometheus/alerts.yml")]
     [InlineData("deploy/kubernetes/start.sh")]
@@ -93,7 +103,7 @@ public sealed class KubernetesTests : IDisposable
         set.GetProperty("spec").TryGetProperty("replicas", out _).ShouldBeFalse("an apply would undo the scaling");
     }
 
-    /// <summary>Kubernetes starts the next pod when the one before is ready, unless it is told otherwise.</summary>
+    /// <summary>By default, Kubernetes starts each pod of a StatefulSet only after the previous pod is ready.</summary>
     [SystemFact]
     public void Nodes_of_the_manifest_make_a_cluster_also_when_each_waits_for_the_one_before()
     {
@@ -119,7 +129,8 @@ public sealed class KubernetesTests : IDisposable
             {
                 Directory.CreateDirectory(Path.Combine(node.Directory, "lost+found")); // as in a new volume
                 node.Start();
-                Wait.Until($"node {node.Id} to let the next one start", () => node.TryGet("/startz") is (HttpStatusCode.OK, _), null, () => node.Process.Errors);
+                Wait.Until($"node {node.Id} to let the next one start",
+                    () => node.TryGet("/startz") is (HttpStatusCode.OK, _), null, () => node.Process.Errors);
                 if (node.Id == 0)
                     node.TryGet("/readyz").ShouldNotBeNull().Item1.ShouldBe(HttpStatusCode.ServiceUnavailable);
             }
@@ -141,7 +152,8 @@ public sealed class KubernetesTests : IDisposable
     private static IEnumerable<string> Texts(JsonElement owner, string field) =>
         owner.GetProperty(field).EnumerateArray().Select(static text => text.GetString()!);
 
-    private static IEnumerable<int> Ports(JsonElement owner, string field) => owner.GetProperty("ports").EnumerateArray().Select(port => port.GetProperty(field).GetInt32());
+    private static IEnumerable<int> Ports(JsonElement owner, string field) =>
+        owner.GetProperty("ports").EnumerateArray().Select(port => port.GetProperty(field).GetInt32());
 
     /// <summary>The arguments that the pod's script gives to <c>torc</c>.</summary>
     private string[] ArgumentsOf(string pod) => Start(pod, "", 1000, "printf '%s\\n' \"$@\"");
@@ -164,7 +176,8 @@ public sealed class KubernetesTests : IDisposable
     {
         string here = argument;
         for (int pod = 0; pod < ports.Length; pod++)
-            here = here.Replace($"torc-{pod}.torc-peers.default.svc:7379", string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{ports[pod] + 1}"), StringComparison.Ordinal);
+            here = here.Replace($"torc-{pod}.torc-peers.default.svc:7379",
+                string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{ports[pod] + 1}"), StringComparison.Ordinal);
         return Regex.Replace(here, @"^torc-\d\.torc-peers\.default\.svc$", "127.0.0.1");
     }
 }

@@ -8,7 +8,7 @@ internal sealed record Manifests(JsonElement[] Objects)
 {
     private const string ToJson = "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(sys.stdin))))";
 
-    /// <param name="folder">Within the checkout.</param>
+    /// <param name="folder">A Kustomize directory, relative to the repository root.</param>
     internal static Manifests Render(string folder)
     {
         ToolResult rendered = Tool.Run("env", "KUBECONFIG=/dev/null", Tool.Find("kubectl"), "kustomize", Checkout.Sub(folder)).ShouldSucceed();
@@ -23,5 +23,6 @@ internal sealed record Manifests(JsonElement[] Objects)
     }
 
     internal JsonElement One(string kind, string? name = null) =>
-        Objects.Single(one => one.GetProperty("kind").GetString() == kind && (name is null || one.GetProperty("metadata").GetProperty("name").GetString() == name));
+        Objects.Single(one => one.GetProperty("kind").GetString() == kind
+            && (name is null || one.GetProperty("metadata").GetProperty("name").GetString() == name));
 }

@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Deploy;
 
-/// <summary>What users install starts a cluster far from any checkout: the .NET tool, and the single file for machines without .NET.</summary>
+/// <summary>
+/// Tests that the distributed packages start a cluster outside the source tree: the .NET tool, and the single-file
+/// executable for machines without .NET.
+/// </summary>
 [Collection(SingleFileTests.Name)]
 [Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class PackageTests(SingleFile single)
@@ -16,7 +19,8 @@ public sealed class PackageTests(SingleFile single)
     {
         using var root = new TemporaryDirectory();
         Tool.Run("dotnet", "pack", Project, "-c", "Release", "--no-build", "-o", root.Sub("package")).ShouldSucceed();
-        File.WriteAllText(root.Sub("nuget.config"), $"""<configuration><packageSources><clear /><add key="here" value="{root.Sub("package")}" /></packageSources></configuration>""");
+        File.WriteAllText(root.Sub("nuget.config"),
+            $"""<configuration><packageSources><clear /><add key="here" value="{root.Sub("package")}" /></packageSources></configuration>""");
         Tool.Run("dotnet", "tool", "install", "Torc", "--tool-path", root.Sub("tools"), "--configfile", root.Sub("nuget.config")).ShouldSucceed();
         Directory.GetFiles(root.Sub("tools"), "*e_sqlite3*", SearchOption.AllDirectories).Select(static path => path.Split('/')[^3])
             .ShouldBe(["linux-x64", "linux-arm64", "linux-musl-x64", "linux-musl-arm64"], ignoreOrder: true);
@@ -32,13 +36,16 @@ public sealed class PackageTests(SingleFile single)
         ShouldStartCluster(root, single.Program);
     }
 
-    /// <summary>Gives a shell the commands that it names, as they stand.</summary>
+    /// <summary>Starts <c>torc dev</c>, and runs the example commands from its output verbatim in a shell.</summary>
     private static void ShouldStartCluster(TemporaryDirectory root, string program)
     {
         int ports = FreePorts.Take(12);
         string home = Directory.CreateDirectory(root.Sub("home")).FullName;
-        using TorcProcess dev = TorcProcess.StartOther(program, home, "dev", $"--port={ports}", $"--peer-port={ports + 3}", $"--http-port={ports + 6}", $"--sql-port={ports + 9}");
-        Wait.Until("the cluster", () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal), null, () => dev.Output + dev.Errors);
+        using TorcProcess dev = TorcProcess.StartOther(program, home, "dev",
+            $"--port={ports}", $"--peer-port={ports + 3}", $"--http-port={ports + 6}", $"--sql-port={ports + 9}");
+        Wait.Until("the cluster",
+            () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal),
+            null, () => dev.Output + dev.Errors);
         string[] named = [.. dev.Output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))];
         named.Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output).ShouldBe(["OK\n", "world\n"], dev.Output + dev.Errors);
         string psql = dev.Output.Split('\n').Single(static line => line.Contains(": psql ", StringComparison.Ordinal)).Split(": ")[1];

@@ -8,7 +8,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Encryption;
 
-/// <summary>Encryption at rest as an operator meets it.</summary>
+/// <summary>End-to-end tests of encryption at rest.</summary>
 public sealed class EncryptionTests : IDisposable
 {
     private const string Telltale = "telltale";
@@ -82,7 +82,8 @@ public sealed class EncryptionTests : IDisposable
         File.WriteAllLines(_root.Sub("other"), [_second]);
 
         Refusal(ExitCode.Data).ShouldContain("but no key is configured");
-        Refusal(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}").ShouldMatch("is encrypted with key [0-9a-f]{16}, but .*other has only [0-9a-f]{16}");
+        Refusal(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}")
+            .ShouldMatch("is encrypted with key [0-9a-f]{16}, but .*other has only [0-9a-f]{16}");
         Refusal(ExitCode.Usage, $"--encryption-key-file={_root.Sub("missing")}").ShouldContain("does not exist");
         Refusal(ExitCode.Failed, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");
         Refusal(ExitCode.Usage, FileOption, "--encryption-key-command=true").ShouldContain("both set");
@@ -90,10 +91,12 @@ public sealed class EncryptionTests : IDisposable
         Fingerprint().ShouldBe(before);
         string[] firstSegments = Directory.GetFiles(Data, "segment-0000000000000001.*", SearchOption.AllDirectories);
         Tool.Run("dotnet", TorcProcess.Executable, "inspect", firstSegments[0]).Errors.ShouldContain("but no key is configured");
-        string.Concat(firstSegments.Select(segment => Tool.Run("dotnet", TorcProcess.Executable, "inspect", segment, FileOption).ShouldSucceed().Output)).ShouldContain(Telltale);
+        string.Concat(firstSegments.Select(segment =>
+            Tool.Run("dotnet", TorcProcess.Executable, "inspect", segment, FileOption).ShouldSucceed().Output))
+            .ShouldContain(Telltale);
     }
 
-    /// <summary>A collection that is kept as edits, and a string in parts.</summary>
+    /// <summary>Writes a hash that is logged as incremental edits, and a string that is stored in chunks.</summary>
     private static void WriteOtherKinds(TorcNode node)
     {
         using RespClient client = node.Connect();
@@ -139,14 +142,17 @@ public sealed class EncryptionTests : IDisposable
 
     private IEnumerable<string> Files() => Directory.GetFiles(Data, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal);
 
-    /// <summary>Those with a name of a key or field, or with a piece of one of a hundred values.</summary>
+    /// <summary>
+    /// Returns the files that contain a key name, a field name, or a fragment of any of 100 sampled values.
+    /// </summary>
     private List<string> FilesInClear()
     {
         byte[][] wanted = [.. Enumerable.Range(0, 100).Select(index => _known.Value(index * 30)[500..516]).Append(Telltale).Select(Encoding.ASCII.GetBytes)];
         return [.. Files().Where(file => File.ReadAllBytes(file) is var bytes && wanted.Any(text => bytes.AsSpan().IndexOf(text) >= 0))];
     }
 
-    /// <summary>Of all files but the lock, which names the last process that tried.</summary>
+    /// <summary>Hashes all files except LOCK, in which every attempt to start records its process ID.</summary>
     private string Fingerprint() =>
-        string.Join('\n', Files().Where(static file => Path.GetFileName(file) != "LOCK").Select(static file => $"{file} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"));
+        string.Join('\n', Files().Where(static file => Path.GetFileName(file) != "LOCK")
+            .Select(static file => $"{file} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"));
 }

@@ -8,8 +8,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults;
 
 /// <summary>
-/// A client that takes turns through all nodes: at each it counts one key up and writes another one. A node that is being replaced is passed over; any other failure is a problem. A
-/// command that its node left without an answer when it closed the connection may have been made.
+/// A client that visits all nodes in round-robin order, and at each increments a counter and writes a new key. It skips
+/// a node that is restarting, and reports any other failure. If a node closes the connection without a reply, the
+/// command may or may not have been applied.
 /// </summary>
 internal sealed class AlternatingClient : IDisposable
 {
@@ -33,10 +34,10 @@ internal sealed class AlternatingClient : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Counted, with an answer.</summary>
+    /// <summary>The number of acknowledged increments.</summary>
     internal int Acknowledged => _acknowledged;
 
-    /// <summary>Counted, perhaps.</summary>
+    /// <summary>The number of increments that got no reply, and may have been applied.</summary>
     internal int Unanswered { get; private set; }
 
     internal void WaitForMore(int counts)
@@ -46,7 +47,9 @@ internal sealed class AlternatingClient : IDisposable
         _problem.ShouldBeNull();
     }
 
-    /// <summary>Stops; fails when anything went wrong, or when a node does not have what was acknowledged.</summary>
+    /// <summary>
+    /// Stops the client, and asserts that it saw no failure and that every node has all acknowledged writes.
+    /// </summary>
     internal void Finish()
     {
         Dispose();
@@ -115,7 +118,7 @@ internal sealed class AlternatingClient : IDisposable
         _clients[node] = null;
     }
 
-    /// <summary>False when the node closed the connection instead of answering.</summary>
+    /// <summary>Runs a command. Returns false if the node closed the connection instead of replying.</summary>
     private static bool TryCall(RespClient client, out RespValue? reply, params ReadOnlySpan<string> command)
     {
         reply = null;
@@ -124,13 +127,17 @@ internal sealed class AlternatingClient : IDisposable
             reply = client.Call(command);
             return true;
         }
-        catch (Exception error) when (error is EndOfStreamException or SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
+        catch (Exception error) when (error is EndOfStreamException
+            or SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
         {
             return false;
         }
     }
 
-    /// <summary>A node that reads its data accepts, says so, and closes.</summary>
+    /// <summary>
+    /// Connects if the node accepts commands. A node that is still loading its data accepts the connection, replies
+    /// with an error, and closes it.
+    /// </summary>
     private static bool TryConnect(TorcNode node, out RespClient? client)
     {
         if (!RespClient.TryConnect(node.Port, out client))

@@ -4,7 +4,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>Only nodes that know the cluster's secret are talked to, also while it is changed.</summary>
+/// <summary>
+/// Tests that nodes accept only peers that know the cluster secret, including while the secret is rotated.
+/// </summary>
 public sealed class ClusterSecretTests
 {
     private const string Secret = "a-secret-for-this-test-only";
@@ -22,9 +24,10 @@ public sealed class ClusterSecretTests
 
         using TorcNode stranger = WithSecret(cluster, 2, "another-secret-altogether");
         stranger.Start();
-        Wait.Until("both sides to tell of the refusal", () =>
+        Wait.Until("both sides to log the rejection", () =>
             cluster[0].Process.Errors.Contains("node 2 closed the connection instead of proving the cluster secret", StringComparison.Ordinal)
-            && stranger.Process.Errors.Contains("node 0 has a different cluster secret", StringComparison.Ordinal), null, () => cluster[0].Process.Errors + stranger.Process.Errors);
+            && stranger.Process.Errors.Contains("node 0 has a different cluster secret", StringComparison.Ordinal),
+            null, () => cluster[0].Process.Errors + stranger.Process.Errors);
         foreach (TorcNode node in new[] { cluster[0], stranger })
             node.Process.Errors.ShouldNotContain(Secret);
         stranger.Kill();
@@ -35,7 +38,10 @@ public sealed class ClusterSecretTests
         Change(cluster);
     }
 
-    /// <summary>As docs/operations/secrets.md says. A node that knows only the old one comes back in the middle, another that knows only the new one at the end.</summary>
+    /// <summary>
+    /// Rotates the secret as described in docs/operations/secrets.md. One node restarts with only the old secret during
+    /// the rotation, and another with only the new secret afterward.
+    /// </summary>
     private static void Change(TorcCluster cluster)
     {
         const string next = "the-next-secret-of-this-test";
@@ -67,7 +73,7 @@ public sealed class ClusterSecretTests
         client.Text(["CONFIG", "SET", .. settings]).ShouldBe("OK");
     }
 
-    /// <summary>With the other two: nothing is read or written at ALL without them.</summary>
+    /// <summary>Asserts that the node is connected to both peers, by writing at consistency level ALL.</summary>
     private static void Serves(TorcNode node)
     {
         using RespClient client = node.Connect();

@@ -1,6 +1,6 @@
 namespace Torc.SystemTests.Faults;
 
-/// <summary>How an <see cref="AlternatingClient"/> counts.</summary>
+/// <summary>The commands that an <see cref="AlternatingClient"/> uses for its counter.</summary>
 /// <param name="Add">A command that adds one and returns the new count.</param>
 /// <param name="Read">A command that returns the count.</param>
 internal sealed record Counting(string[] Add, string[] Read)

@@ -3,7 +3,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>Flipped bytes in one node's log: it starts, says what is damaged, and no read anywhere turns wrong or nil.</summary>
+/// <summary>
+/// Corrupts bytes in one node's log. The node must start and report the damage, and no read on any node may return a
+/// wrong value or nil.
+/// </summary>
 public sealed class DamagedSegmentTests
 {
     private const int SegmentBytes = 1 << 20;
@@ -38,14 +41,15 @@ public sealed class DamagedSegmentTests
         foreach (TorcNode reader in cluster.Nodes)
             keys.Check(reader);
 
-        // Start-up reads a sealed segment's hint and not its records: their damage is found, and told, when they are read.
+        // For a sealed segment, startup reads only the hint (index) file, so damaged records are reported when they are
+        // first read.
         string[] expected = loseHints
             ? [$"{Path.GetFileName(sealedSegment)} at ", $"{Path.GetFileName(activeSegment)} at "]
             : ["damage"];
         foreach (string line in expected)
             Wait.UntilHolds(() => node.Process.Errors.ShouldContain(line, Case.Sensitive, node.Process.Errors));
 
-        // What the damaged node lost it gets back: with each of the others gone in turn, every key is still read at quorum.
+        // The damaged node recovers its data: quorum reads find every key while each other node is down in turn.
         Wait.UntilHolds(() => node.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
         foreach (TorcNode other in new[] { cluster[0], cluster[2] })
         {
@@ -56,9 +60,10 @@ public sealed class DamagedSegmentTests
     }
 
     private static string[] Segments(TorcNode node) =>
-        [.. Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "segment-*.torc").Where(static file => UsedBytes(file) > SegmentBytes / 20).Order(StringComparer.Ordinal)];
+        [.. Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "segment-*.torc")
+            .Where(static file => UsedBytes(file) > SegmentBytes / 20).Order(StringComparer.Ordinal)];
 
-    /// <summary>Where the file's last byte that is not zero lies.</summary>
+    /// <summary>Returns the file's length without trailing zeros.</summary>
     private static int UsedBytes(string file) => File.ReadAllBytes(file).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
 
     private static void Flip(string file, int offset)
@@ -78,7 +83,7 @@ public sealed class DamagedSegmentTests
     private static string Inspect(string file)
     {
         using TorcProcess inspect = TorcProcess.Start("inspect", file);
-        inspect.WaitForExit().ShouldNotBe(0, "a damaged file is no success");
+        inspect.WaitForExit().ShouldNotBe(0, "inspecting a damaged file must fail");
         return inspect.Output + inspect.Errors;
     }
 }

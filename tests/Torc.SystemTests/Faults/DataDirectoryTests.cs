@@ -9,7 +9,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A directory that is not this node's to use is refused in one line, and left exactly as it was.</summary>
+/// <summary>
+/// Tests that a node rejects an unusable data directory with a one-line error, and leaves it unchanged.
+/// </summary>
 public sealed class DataDirectoryTests
 {
     private const string SmallSegments = "--segment-bytes=1mb";
@@ -59,7 +61,8 @@ public sealed class DataDirectoryTests
         string file = Path.Combine(root.Sub("data"), IdentityFile.FileName);
         byte[] identity = File.ReadAllBytes(file);
         BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(FormatOffset), FormatOfTheFuture);
-        BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(identity.Length - sizeof(uint)), Crc32C.Compute(identity.AsSpan(0, identity.Length - sizeof(uint))));
+        BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(identity.Length - sizeof(uint)),
+            Crc32C.Compute(identity.AsSpan(0, identity.Length - sizeof(uint))));
         File.WriteAllBytes(file, identity);
         string before = Fingerprint(root.Path);
 
@@ -128,18 +131,21 @@ public sealed class DataDirectoryTests
         node.StopCleanly();
     }
 
-    /// <summary>Starts a node that must refuse; its one line.</summary>
+    /// <summary>Starts a node that must fail to start, and returns its one-line error.</summary>
     private static string Refusal(TorcNode node)
     {
         node.Start();
         node.Process.WaitForExit().ShouldBe(ExitCode.Data, node.Process.Errors);
-        string[] lines = [.. node.Process.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(static line => line.StartsWith("torc:", StringComparison.Ordinal))];
+        string[] lines = [.. node.Process.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(static line => line.StartsWith("torc:", StringComparison.Ordinal))];
         lines.Length.ShouldBe(1, node.Process.Errors);
         node.Process.Errors.ShouldNotContain("   at ", Case.Sensitive);
         return lines[0];
     }
 
-    /// <summary>Names, lengths and contents of all files but the lock, which names the last process that tried.</summary>
+    /// <summary>
+    /// Returns the names and hashes of all files except LOCK, in which every attempt to start records its process ID.
+    /// </summary>
     private static string Fingerprint(string directory) => string.Join('\n', Directory.GetFiles(directory, "*", SearchOption.AllDirectories)
         .Where(static file => Path.GetFileName(file) != "LOCK")
         .Order(StringComparer.Ordinal)

@@ -7,7 +7,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>More connections than the process may have descriptors for: who was there is served, who is over is told, and it passes.</summary>
+/// <summary>
+/// Opens more connections than the file descriptor limit allows. Existing clients must still be served, excess clients
+/// get an error, and the node recovers afterward.
+/// </summary>
 public sealed class DescriptorLimitTests
 {
     private const int Limit = 1_024;
@@ -64,7 +67,9 @@ public sealed class DescriptorLimitTests
         return visitor;
     })];
 
-    /// <summary>Who was refused may not be able to send any more, and still reads why.</summary>
+    /// <summary>
+    /// Sends PING and returns the reply. On a rejected connection the send may fail, but the error can still be read.
+    /// </summary>
     private static string Ask(Socket visitor)
     {
         try

@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A node whose disk is full refuses writes and goes on reading, takes part in changes of the cluster, and recovers when there is room.</summary>
+/// <summary>
+/// Tests that a node with a full disk refuses writes, still serves reads, takes part in cluster changes, and recovers
+/// when space is freed.
+/// </summary>
 public sealed class DiskFullTests
 {
     private const int WritesMax = 10_000;
@@ -25,7 +28,7 @@ public sealed class DiskFullTests
         int written = FillUp(client);
         written.ShouldBeInRange(100, WritesMax - 1);
         CheckReads(client, written);
-        client.Text("DEL", Key(0)).ShouldBe("1", "deletes have room kept for them");
+        client.Text("DEL", Key(0)).ShouldBe("1", "space is reserved for deletes");
         client.Text("GET", Key(0)).ShouldBeNull();
         Wait.UntilHolds(() => node.Process.Errors.ShouldContain("the disk is full"));
 
@@ -88,7 +91,7 @@ public sealed class DiskFullTests
         }
         catch (IOException)
         {
-            // Full, as wanted.
+            // The disk is now full.
         }
     }
 

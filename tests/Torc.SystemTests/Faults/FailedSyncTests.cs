@@ -7,7 +7,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>What a disk holds after a failed sync is unknown, so the node stops, and the others go on.</summary>
+/// <summary>
+/// The state of the disk is unknown after a failed sync, so the node must stop while the other nodes keep serving.
+/// </summary>
 public sealed class FailedSyncTests
 {
     [SystemFact]
@@ -54,7 +56,10 @@ public sealed class FailedSyncTests
         return tracer;
     }
 
-    /// <summary>No write whose sync failed may be acknowledged by this node alone; the connection ends with the process.</summary>
+    /// <summary>
+    /// Sends a write at ALL, which must not be acknowledged because this node's sync fails. The connection may close as
+    /// the process exits.
+    /// </summary>
     private static void WriteUntilGone(TorcNode node)
     {
         try
@@ -66,7 +71,7 @@ public sealed class FailedSyncTests
         }
         catch (Exception error) when (error is IOException or System.Net.Sockets.SocketException)
         {
-            // The node is gone, as it should.
+            // The node has exited, as expected.
         }
     }
 }

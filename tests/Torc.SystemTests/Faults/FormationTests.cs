@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A cluster that is being made under the eyes of impatient clients.</summary>
+/// <summary>Tests clients that send commands while a new cluster is still forming.</summary>
 public sealed class FormationTests
 {
     private const int Rounds = 3;
@@ -18,13 +18,14 @@ public sealed class FormationTests
             using TorcCluster cluster = TorcCluster.Prepare(3);
             foreach (TorcNode node in cluster.Nodes)
                 node.Start();
-            Parallel.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to serve", () => node.Process.HasExited || IsServed(node), null, () => node.Process.Errors));
+            Parallel.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to serve",
+                () => node.Process.HasExited || IsServed(node), null, () => node.Process.Errors));
             foreach (TorcNode node in cluster.Nodes)
                 node.IsRunning.ShouldBeTrue(node.IsRunning ? "" : node.Process.Errors);
         }
     }
 
-    /// <summary>Asks as fast as it can over one connection; false when that ended.</summary>
+    /// <summary>Retries a write on one connection until it succeeds. Returns false if the connection fails.</summary>
     private static bool IsServed(TorcNode node)
     {
         try
@@ -35,7 +36,8 @@ public sealed class FormationTests
             {
                 reply = client.Text("SET", $"formation:{node.Id}", "x");
                 reply.ShouldNotBeNull();
-                (reply == "OK" || reply.StartsWith("LOADING", StringComparison.Ordinal) || reply.StartsWith("UNAVAILABLE", StringComparison.Ordinal)).ShouldBeTrue(reply);
+                (reply == "OK" || reply.StartsWith("LOADING", StringComparison.Ordinal)
+                    || reply.StartsWith("UNAVAILABLE", StringComparison.Ordinal)).ShouldBeTrue(reply);
             }
             while (reply != "OK");
             return true;

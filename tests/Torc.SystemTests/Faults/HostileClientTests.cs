@@ -8,14 +8,16 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults;
 
 /// <summary>
-/// Clients that do what no client should: each loses its own connection with an error, memory stays bounded, and a polite
-/// client of the same node is served all along.
+/// Tests misbehaving clients. Each gets an error or is disconnected, memory stays bounded, and a well-behaved
+/// ("polite") client of the same node is served throughout.
 /// </summary>
 public sealed class HostileClientTests(ITestOutputHelper output)
 {
     private const long GrowthBytesMax = 96L << 20;
 
-    /// <summary>Reads of a connection that are answered before the node knows how large their replies are.</summary>
+    /// <summary>
+    /// The number of reads that a connection may start before the node knows how large the replies are.
+    /// </summary>
     private const int FirstReadsMax = 64;
 
     private static readonly TimeSpan PolitePauseMax = TimeSpan.FromSeconds(5);
@@ -80,7 +82,8 @@ public sealed class HostileClientTests(ITestOutputHelper output)
             using RespClient client = node.Connect();
             string large = new('y', 1_000_000);
             client.Text("SET", "k", new string('y', 9_000_000))!.ShouldContain("proto-max-bulk-len");
-            client.Text(["MSET", .. Enumerable.Range(0, 200).Select(index => index % 2 == 0 ? $"k{index}" : large)])!.ShouldContain("client-query-buffer-limit");
+            client.Text(["MSET", .. Enumerable.Range(0, 200).Select(index => index % 2 == 0 ? $"k{index}" : large)])!
+                .ShouldContain("client-query-buffer-limit");
             client.Text("SET", "k", "v").ShouldBe("OK");
             client.Text("GET", "k").ShouldBe("v");
         });

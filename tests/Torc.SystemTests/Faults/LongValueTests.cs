@@ -4,7 +4,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>Values of several times what a record holds, which is 2 MB here, on real processes that are killed.</summary>
+/// <summary>
+/// Tests values several times larger than the maximum record size (2 MB here) on real processes that are killed.
+/// </summary>
 public sealed class LongValueTests
 {
     private const int Batches = 300, Batch = 1_000;

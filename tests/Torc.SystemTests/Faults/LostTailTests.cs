@@ -7,8 +7,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults;
 
 /// <summary>
-/// The end of one replica's newest segment is cut off or overwritten while the node is down: it must not be taken for an ordinary unclean end, or a quorum of
-/// this replica and of one that was away answers nil for what was acknowledged.
+/// Truncates or overwrites the tail of a replica's newest segment while the node is down. Recovery must not mistake
+/// this for an ordinary crash, or a quorum of this replica and one that missed the writes would return nil for
+/// acknowledged writes.
 /// </summary>
 public sealed class LostTailTests
 {
@@ -23,7 +24,8 @@ public sealed class LostTailTests
         new KnownKeys("before", 1_000, 100).Write(cluster[0]);
         Stop(cluster[1], stopCleanly);
         var keys = new KnownKeys("acknowledged", 3_000, 100);
-        Wait.UntilHolds(() => keys.Write(cluster[0])); // some may be refused before the others know that node 1 is gone
+        // Writes may be refused until the other nodes detect that node 1 is down.
+        Wait.UntilHolds(() => keys.Write(cluster[0]));
         Stop(cluster[0], stopCleanly);
         Stop(cluster[2], stopCleanly);
         string lost = Lose(cluster[2], cutOff);
@@ -49,7 +51,7 @@ public sealed class LostTailTests
                 }
             }
         }
-        refused.ShouldBeGreaterThan(0, "one whole replica is no quorum");
+        refused.ShouldBeGreaterThan(0, "one in-sync replica is not a quorum");
 
         cluster[0].Start();
         cluster.WaitUntilReady();
@@ -74,7 +76,10 @@ public sealed class LostTailTests
         client.Text("SET", keys.Key(keys.Count - 1), "again").ShouldBe("OK");
     }
 
-    /// <summary>A node that is not ready may take commands: here one of two copies does not count.</summary>
+    /// <summary>
+    /// Whether the node answers PING. Readiness cannot be used here, because one of the two running replicas is not in
+    /// sync.
+    /// </summary>
     private static bool TakesCommands(TorcNode node)
     {
         try
@@ -96,11 +101,14 @@ public sealed class LostTailTests
             node.Kill();
     }
 
-    /// <summary>The second half of what the newest segment that is in use holds; gives the file's name.</summary>
+    /// <summary>
+    /// Truncates or zeroes the second half of the newest nonempty segment, and returns the file's name.
+    /// </summary>
     private static string Lose(TorcNode node, bool cutOff)
     {
         const int headerBytes = 64;
-        string newest = Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "segment-*.torc").Order(StringComparer.Ordinal).Last(static file => UsedBytes(file) > headerBytes);
+        string newest = Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "segment-*.torc")
+            .Order(StringComparer.Ordinal).Last(static file => UsedBytes(file) > headerBytes);
         int used = UsedBytes(newest);
         using FileStream file = File.OpenWrite(newest);
         if (cutOff)
@@ -115,6 +123,6 @@ public sealed class LostTailTests
         return Path.GetFileName(newest);
     }
 
-    /// <summary>Where the file's last byte that is not zero lies.</summary>
+    /// <summary>Returns the file's length without trailing zeros.</summary>
     private static int UsedBytes(string file) => File.ReadAllBytes(file).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
 }

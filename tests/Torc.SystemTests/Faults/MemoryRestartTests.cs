@@ -4,7 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>With storage in memory each restart empties a node. Who goes by <c>/readyz</c> alone from one to the next stops none that holds the last whole copy.</summary>
+/// <summary>
+/// With memory storage, a restart empties the node. A rolling restart that only waits for <c>/readyz</c> must never
+/// stop the last in-sync replica.
+/// </summary>
 public sealed class MemoryRestartTests
 {
     private const int Keys = 40_000;
@@ -25,7 +28,7 @@ public sealed class MemoryRestartTests
             ForAllKeys(node, static key => ["GET", key]).ShouldBe([Value], $"through node {node.Id}");
     }
 
-    /// <summary>The different answers.</summary>
+    /// <summary>Runs a command on every key, and returns the distinct replies.</summary>
     private static HashSet<string?> ForAllKeys(TorcNode node, Func<string, string[]> command)
     {
         using RespClient client = node.Connect();

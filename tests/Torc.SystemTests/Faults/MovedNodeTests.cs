@@ -6,7 +6,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A data directory is started at other ports, as after a move to another host or from a backup.</summary>
+/// <summary>
+/// Starts a node on different ports with an existing data directory, as after a move to another host or a restore.
+/// </summary>
 public sealed class MovedNodeTests
 {
     [SystemFact]
@@ -37,21 +39,24 @@ public sealed class MovedNodeTests
         var meanwhile = new KnownKeys("meanwhile", 200, 100);
         meanwhile.Write(cluster[0]);
 
-        using TorcNode moved = new(2, FreePorts.Take(TorcCluster.PortsPerNode), cluster[2].Directory, []); // what it was told at first it need not be told again
+        // The original options are not needed, because the data directory has the cluster's configuration.
+        using TorcNode moved = new(2, FreePorts.Take(TorcCluster.PortsPerNode), cluster[2].Directory, []);
         moved.Restart();
         foreach (TorcNode node in new[] { cluster[0], cluster[1], moved })
             Wait.UntilHolds(() => PlaceIn(node, 2).ShouldBe($"127.0.0.1:{moved.PeerPort}"));
         cluster[1].Kill();
         cluster[0].Kill();
-        cluster[0].Restart(); // It has only the map to find the moved node by, and is ready when the two are a quorum.
+        // Node 0 can find the moved node only through its saved map, and is ready once the two form a quorum.
+        cluster[0].Restart();
         keys.Check(moved);
         meanwhile.Check(moved);
     }
 
-    /// <summary>Where the cluster map in a node's data directory has a node.</summary>
+    /// <summary>Returns a node's peer address according to the cluster map in the holder's data directory.</summary>
     private static string PlaceIn(TorcNode holder, int of)
     {
-        Identity.TryDecode(File.ReadAllBytes(Path.Combine(holder.Directory, IdentityFile.FileName)), out Identity? identity, out string problem).ShouldBeTrue(problem);
+        Identity.TryDecode(File.ReadAllBytes(Path.Combine(holder.Directory, IdentityFile.FileName)),
+            out Identity? identity, out string problem).ShouldBeTrue(problem);
         ClusterMap.TryDecode(identity!.Map.Span, out ClusterMap? map).ShouldBeTrue();
         return map!.NodeOf((ushort)of)!.PeerAddress;
     }

@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A client that sets and gets one key all the time, and notes wrong answers and the longest wait.</summary>
+/// <summary>
+/// A well-behaved background client that sets and gets one key in a loop, and records wrong replies and its highest
+/// latency.
+/// </summary>
 internal sealed class PoliteClient : IDisposable
 {
     private const int PauseMs = 1;
@@ -32,7 +35,10 @@ internal sealed class PoliteClient : IDisposable
         Wait.Until("the polite client to be served", () => _rounds >= goal || _failure is not null);
     }
 
-    /// <summary>Stops; fails when any answer was wrong. The longest time that one command took.</summary>
+    /// <summary>
+    /// Stops the client, asserts that all replies were correct, and returns the duration of the slowest SET and GET
+    /// pair.
+    /// </summary>
     internal TimeSpan Finish()
     {
         Dispose();

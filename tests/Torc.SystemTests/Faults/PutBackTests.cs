@@ -5,13 +5,16 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>The data directory of a node is replaced by a copy from before, as by a backup: the node must not be believed about what was written since.</summary>
+/// <summary>
+/// Replaces a node's data directory with an older copy, as a disk snapshot would. The node's replicas must not be
+/// trusted until they have caught up.
+/// </summary>
 public sealed class PutBackTests
 {
     private const int Keys = 3_000;
     private const int HeartbeatsMs = 1_000;
 
-    /// <param name="lonelyRuns">How often it is started, and stopped, before it is started where it reaches the others.</param>
+    /// <param name="lonelyRuns">How many times the node is started and stopped before it can reach its peers.</param>
     [SystemTheory]
     [InlineData(0)]
     [InlineData(2)]
@@ -32,7 +35,8 @@ public sealed class PutBackTests
             for (int key = 0; key < Keys; key++)
                 RespClient.TextOf(client.ReadReply()).ShouldBe("OK");
         }
-        Thread.Sleep(HeartbeatsMs); // nothing is remembered of what no heartbeat told
+        // Wait for a heartbeat, because peers can detect a rollback only of progress that the node has reported.
+        Thread.Sleep(HeartbeatsMs);
 
         node.StopCleanly();
         Directory.Delete(node.Directory, recursive: true);
@@ -47,17 +51,21 @@ public sealed class PutBackTests
                 client.Append("GET", $"key:{key}");
             client.Flush();
             for (int key = 0; key < Keys; key++)
-                RespClient.TextOf(client.ReadReply()).ShouldBe("newer", $"key:{key}: one copy is asked, and this node's does not count");
+                RespClient.TextOf(client.ReadReply()).ShouldBe("newer", $"key:{key} was read from the stale replica");
         }
-        // What a process logs arrives here a moment later than what it does.
+        // The process's log output arrives with a short delay.
         Wait.UntilHolds(() => node.Process.Errors.ShouldContain("Was its data directory restored to an earlier state?"));
         using var terminal = new PageTerminal();
         if (lonelyRuns == 0)
-            terminal.TakeLog("failures.md#a-disk-was-rolled-back-to-an-earlier-state", () => node.Process.Errors, "restored to an earlier state", Varying.Numbers);
+            terminal.TakeLog("failures.md#a-disk-was-rolled-back-to-an-earlier-state", () => node.Process.Errors,
+                "restored to an earlier state", Varying.Numbers);
         Wait.UntilHolds(() => node.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
     }
 
-    /// <summary>The others go on afterwards, and remember what they knew.</summary>
+    /// <summary>
+    /// Starts and stops the node while its peers are paused. Pausing, unlike a restart, preserves their in-memory
+    /// state.
+    /// </summary>
     private static void RunAlone(TorcCluster cluster, TorcNode node, int times)
     {
         TorcNode[] others = [.. cluster.Nodes.Where(other => other != node)];

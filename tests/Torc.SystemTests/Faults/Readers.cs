@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>Two clients a node, one that reads at ONE and one at QUORUM, over and over, all keys. Errors and broken connections are nothing; a wrong value or nil is a problem.</summary>
+/// <summary>
+/// Reads random known keys continuously with two clients per node, one at ONE and one at QUORUM. Error replies and
+/// broken connections are ignored, but a wrong value or nil is a failure.
+/// </summary>
 internal sealed class Readers : IDisposable
 {
     private const int PauseMs = 20;
@@ -34,7 +37,7 @@ internal sealed class Readers : IDisposable
     /// <summary>The first wrong answer.</summary>
     internal string? Problem => Volatile.Read(ref _problem);
 
-    /// <summary>Right answers.</summary>
+    /// <summary>The number of reads that were answered without an error.</summary>
     internal long Read => Interlocked.Read(ref _read);
 
     internal void Stop()

@@ -6,8 +6,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults;
 
 /// <summary>
-/// A replica that lost what it had is whole again without any command, while clients read at ONE and QUORUM through every node and never see a
-/// wrong value or none; at the end all replicas' Merkle roots are equal.
+/// Tests that a replica that has lost data catches up automatically. Clients read at ONE and QUORUM through every node,
+/// and must never see a wrong or missing value. In the end, all replicas must have equal Merkle roots.
 /// </summary>
 public sealed class RepairTests(ITestOutputHelper output)
 {
@@ -30,7 +30,8 @@ public sealed class RepairTests(ITestOutputHelper output)
             var elapsed = Stopwatch.StartNew();
             wiped.Restart();
             WaitUntilWhole(wiped);
-            Figures.Report(output, $"node {wiped.Id} wiped: whole again {elapsed.Elapsed.TotalSeconds:0.0} s after its start, {Repaired(wiped)} rows fetched");
+            Figures.Report(output, $"node {wiped.Id} wiped: in sync {elapsed.Elapsed.TotalSeconds:0.0} s "
+                + $"after its start, {Repaired(wiped)} rows fetched");
             Repaired(wiped).ShouldBeGreaterThanOrEqualTo(Keys);
             Roots.WaitUntilEqual(cluster);
         }
@@ -54,7 +55,8 @@ public sealed class RepairTests(ITestOutputHelper output)
         damaged.Restart();
         WaitUntilRepaired(damaged);
         Roots.WaitUntilEqual(cluster);
-        Figures.Report(output, $"{FlippedBits} bits flipped: whole again {elapsed.Elapsed.TotalSeconds:0.0} s after its start, {Repaired(damaged)} rows fetched");
+        Figures.Report(output, $"{FlippedBits} bits flipped: in sync {elapsed.Elapsed.TotalSeconds:0.0} s "
+            + $"after its start, {Repaired(damaged)} rows fetched");
         readers.Stop();
         readers.Problem.ShouldBeNull();
         readers.Read.ShouldBeGreaterThan(Keys);
@@ -62,7 +64,9 @@ public sealed class RepairTests(ITestOutputHelper output)
         CheckRidOfDamage(damaged, keys);
     }
 
-    /// <summary>The node runs all the time, and what it holds is mostly on its disk only.</summary>
+    /// <summary>
+    /// The node keeps running, and its low memory limit makes it read most records from the corrupted files.
+    /// </summary>
     [SystemFact]
     public void Bits_that_flip_under_a_running_node_are_found_and_repaired()
     {
@@ -83,7 +87,9 @@ public sealed class RepairTests(ITestOutputHelper output)
         CheckRidOfDamage(damaged, keys);
     }
 
-    /// <summary>With each of the others gone in turn, the replica and the one that is left know every key.</summary>
+    /// <summary>
+    /// Checks that every key can be read through the repaired node while each other node is down in turn.
+    /// </summary>
     private static void CheckEachAlone(TorcCluster cluster, TorcNode repaired, KnownKeys keys)
     {
         foreach (TorcNode other in cluster.Nodes.Where(node => node != repaired))
@@ -95,7 +101,10 @@ public sealed class RepairTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>What could be read of damaged segments was copied; those of which something else lived go after the next start, and the one after that finds nothing.</summary>
+    /// <summary>
+    /// Checks that the damaged segments disappear. Their readable records have been copied, segments with unreadable
+    /// live records are removed after one restart, and a second restart finds no damage.
+    /// </summary>
     private static void CheckRidOfDamage(TorcNode node, KnownKeys keys)
     {
         node.StopCleanly();
@@ -122,11 +131,14 @@ public sealed class RepairTests(ITestOutputHelper output)
     private static long Repaired(TorcNode node)
     {
         using RespClient client = node.Connect();
-        string line = client.Text("INFO", "repair")!.Split("\r\n").Single(static line => line.StartsWith("torc_repair_rows_fetched:", StringComparison.Ordinal));
+        string line = client.Text("INFO", "repair")!.Split("\r\n")
+            .Single(static line => line.StartsWith("torc_repair_rows_fetched:", StringComparison.Ordinal));
         return long.Parse(line.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    /// <summary>In the part of the node's segment files that is written to; hint files are left alone.</summary>
+    /// <summary>
+    /// Flips random bits in the used part of the node's segment files, but not in their hint (index) files.
+    /// </summary>
     private static void FlipBits(TorcNode node, Random random)
     {
         string[] files = Directory.GetFiles(node.Directory, "segment-*.torc", SearchOption.AllDirectories);

@@ -7,12 +7,14 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A living node of three whose every sync takes 200 ms longer: clients, its own too, hardly notice.</summary>
+/// <summary>
+/// Delays every sync on one of three nodes by 200 ms. Client latency must barely change, even on the slow node.
+/// </summary>
 public sealed class SlowDiskTests(ITestOutputHelper output)
 {
     private const int DelayMs = 200;
 
-    /// <summary>The slow disk on the way of a request would show with all of its delay.</summary>
+    /// <summary>Less than the delay, so that any request that waits for the slow disk exceeds it.</summary>
     private static readonly TimeSpan LatencyMax = TimeSpan.FromMilliseconds(DelayMs * 0.75);
 
     private static readonly TimeSpan Noticing = TimeSpan.FromSeconds(6);
@@ -35,18 +37,20 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
         }
         finally
         {
-            // strace lets go of the process when it ends.
+            // strace detaches from the node when it exits.
             Signals.Send(tracer.Id, Signals.Terminate);
             tracer.WaitForExit(Wait.Patience).ShouldBeTrue();
             tracer.Dispose();
         }
-        Figures.Report(output, $"syncs of node {slow} of three take {DelayMs} ms longer: p99 of SET, GET and INCR at quorum, over clients of all nodes, {before.TotalMilliseconds:0.0} ms before and {with.TotalMilliseconds:0.0} ms with it");
+        Figures.Report(output, $"syncs of node {slow} of three take {DelayMs} ms longer: "
+            + "p99 of SET, GET and INCR at quorum, over clients of all nodes, "
+            + $"{before.TotalMilliseconds:0.0} ms before and {with.TotalMilliseconds:0.0} ms with it");
         with.ShouldBeLessThan(LatencyMax);
         using var terminal = new PageTerminal();
         terminal.TakeLog("failures.md#a-disk-is-slow", () => cluster[slow].Process.Errors, "the disk is slow");
     }
 
-    /// <summary>A client for each node, one command at a time; how long each took.</summary>
+    /// <summary>Runs one client per node without pipelining, and returns the latency of every command.</summary>
     private static TimeSpan[] Load(TorcCluster cluster, TimeSpan duration)
     {
         TimeSpan[][] taken = new TimeSpan[cluster.Nodes.Length][];
@@ -82,7 +86,8 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
     private static Process DelaySyncs(int processId)
     {
         var start = new ProcessStartInfo(
-            Tool.Find("strace"), ["-f", "-p", $"{processId}", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", $"inject=fdatasync,fsync:delay_exit={DelayMs * 1_000}"])
+            Tool.Find("strace"), ["-f", "-p", $"{processId}", "-o", "/dev/null", "-e", "trace=fdatasync,fsync",
+                "-e", $"inject=fdatasync,fsync:delay_exit={DelayMs * 1_000}"])
         {
             RedirectStandardError = true,
         };

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A machine is cloned with the node on it: two processes run with copies of one data directory. One of them has to give way, and to say so.</summary>
+/// <summary>
+/// Simulates a cloned machine: two processes run with copies of one data directory. One of them must stop serving and
+/// log the reason.
+/// </summary>
 public sealed class TwinTests
 {
     private const int Keys = 2_000;
@@ -17,7 +20,9 @@ public sealed class TwinTests
         using TorcNode original = cluster.AddJoiner("--partitions=16");
         original.Start();
         using RespClient client = cluster[0].Connect();
-        Wait.Until("the candidate to be let in", () => client.Text("TORC.CLUSTER", "JOIN", $"127.0.0.1:{original.PeerPort}") is { } answer && !answer.StartsWith("ERR", StringComparison.Ordinal));
+        Wait.Until("the candidate to be let in",
+            () => client.Text("TORC.CLUSTER", "JOIN", $"127.0.0.1:{original.PeerPort}") is { } answer
+            && !answer.StartsWith("ERR", StringComparison.Ordinal));
         original.WaitUntilReady();
         Write(client, "old");
 
@@ -26,11 +31,14 @@ public sealed class TwinTests
         Write(client, "new");
         twin.Start();
 
-        Wait.Until("the original to give way", () => original.TryGet("/readyz") is (HttpStatusCode.ServiceUnavailable, string text) && text.Contains("another process with a copy", StringComparison.Ordinal), null, () => original.Process.Errors);
+        Wait.Until("the original to give way",
+            () => original.TryGet("/readyz") is (HttpStatusCode.ServiceUnavailable, string text)
+            && text.Contains("another process with a copy", StringComparison.Ordinal),
+            null, () => original.Process.Errors);
         twin.WaitUntilReady();
         using (RespClient refused = original.Connect())
             refused.Text("GET", "key:1").ShouldNotBeNull().ShouldStartWith("UNAVAILABLE another process runs with a copy of this node's data directory");
-        Wait.UntilHolds(() => original.Process.Errors.Split("is running twice, so").Length.ShouldBe(2, "it is said once"));
+        Wait.UntilHolds(() => original.Process.Errors.Split("is running twice, so").Length.ShouldBe(2, "logged once"));
         original.Get("/v1/node").ShouldContain("\"state\": \"replaced\"");
         using RespClient other = twin.Connect();
         for (int key = 0; key < Keys; key++)

@@ -4,7 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A node that comes back with an empty directory knows nothing, and must never be believed when it says so.</summary>
+/// <summary>
+/// Tests a node that restarts with an empty data directory. Its "not found" answers must not count until it has caught
+/// up.
+/// </summary>
 public sealed class WipedNodeTests
 {
     [SystemFact]
@@ -31,20 +34,27 @@ public sealed class WipedNodeTests
             meanwhile.Check(node);
         }
 
-        // Once it has caught up it is a full replica again: it and one other are a quorum that knows everything.
+        // After catching up, the wiped node and one other node form a quorum that has every key.
         Wait.UntilHolds(() => wiped.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
         cluster[0].Kill();
         keys.Check(wiped);
         meanwhile.Check(wiped);
     }
 
-    /// <summary>A fresh node of another cluster that was given the same addresses is not the one that lost its data.</summary>
+    /// <summary>
+    /// Checks that an empty node with the same addresses but another cluster name is not mistaken for the wiped node.
+    /// </summary>
     private static void RefuseStranger(TorcNode place)
     {
         using var root = new TemporaryDirectory();
-        using TorcNode stranger = new(place.Id, place.Port, root.Sub("data"), [.. place.Arguments.Where(static argument => argument.StartsWith("--first-nodes", StringComparison.Ordinal)), "--cluster-name=other"]);
+        using TorcNode stranger = new(place.Id, place.Port, root.Sub("data"),
+            [.. place.Arguments.Where(static argument => argument.StartsWith("--first-nodes", StringComparison.Ordinal)),
+            "--cluster-name=other"]);
         stranger.Start();
-        Wait.Until("the stranger to be refused", () => stranger.Process.Errors.Contains("or cluster name, and is a member of a cluster", StringComparison.Ordinal), null, () => stranger.Process.Errors);
+        Wait.Until("the foreign node to be refused",
+            () => stranger.Process.Errors.Contains(
+                "or cluster name, and is a member of a cluster", StringComparison.Ordinal),
+            null, () => stranger.Process.Errors);
         stranger.Get("/v1/node").ShouldContain("\"state\": \"forming\"");
         stranger.StopCleanly();
     }

@@ -4,10 +4,12 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults;
 
-/// <summary>A node whose machine has a wrong clock knows it, says so, and takes no key's time for over.</summary>
+/// <summary>
+/// Tests that a node with a wrong clock detects and reports the skew, and does not expire keys early.
+/// </summary>
 public sealed class WrongClockTests
 {
-    /// <summary>Comes between a process and the C library.</summary>
+    /// <summary>The source of an LD_PRELOAD library that sets the wall clock one hour ahead.</summary>
     private const string HourAhead = """
         #define _GNU_SOURCE
         #include <dlfcn.h>
@@ -33,7 +35,8 @@ public sealed class WrongClockTests
         TorcNode wrong = cluster[1];
         cluster[0].Start();
         cluster[2].Start();
-        using TorcProcess process = TorcProcess.StartOther("env", root.Path, [$"LD_PRELOAD={library}", "dotnet", TorcProcess.Executable, "serve", "--stop-with-input", .. wrong.Arguments]);
+        using TorcProcess process = TorcProcess.StartOther("env", root.Path,
+            [$"LD_PRELOAD={library}", "dotnet", TorcProcess.Executable, "serve", "--stop-with-input", .. wrong.Arguments]);
 
         Wait.UntilHolds(() => (wrong.TryGet("/readyz")?.Item2 ?? process.Errors).ShouldStartWith("ready, but its clock is 3600.0 s ahead of the other nodes'"));
         using TorcProcess status = TorcProcess.Start("status", $"--node={wrong.Host}:{wrong.HttpPort}", "--json");

@@ -6,8 +6,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Feeds;
 
 /// <summary>
-/// Changes hashes through every node, and ignores failures. Most writes add a field that no later write replaces, so a
-/// lost entry leaves a lasting difference.
+/// Updates hashes through every node, and ignores failures. Most writes add a field that no later write replaces, so a
+/// lost change feed entry leaves a lasting difference in a consumer's copy.
 /// </summary>
 internal sealed class HashLoad : IDisposable
 {

@@ -1,13 +1,13 @@
 namespace Torc.SystemTests.Harness;
 
-/// <summary>What a backup, or a cloned machine, has of a data directory.</summary>
+/// <summary>Copies a data directory, as a disk snapshot or a cloned machine would.</summary>
 internal static class DirectoryCopy
 {
     internal static void Make(string from, string to)
     {
         foreach (string directory in Directory.EnumerateDirectories(from, "*", SearchOption.AllDirectories).Prepend(from))
             Directory.CreateDirectory(Path.Combine(to, Path.GetRelativePath(from, directory)));
-        // A running node holds its LOCK, and a node makes its own.
+        // Skip LOCK, because a running node has it locked, and a node creates the file when it starts.
         foreach (string file in Directory.EnumerateFiles(from, "*", SearchOption.AllDirectories).Where(static file => Path.GetFileName(file) != "LOCK"))
             File.Copy(file, Path.Combine(to, Path.GetRelativePath(from, file)));
     }

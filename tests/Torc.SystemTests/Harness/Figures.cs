@@ -1,7 +1,9 @@
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>Figures that a test measured, for people: in the test's output and, when TORC_FIGURES names one, in a file.</summary>
+/// <summary>
+/// Reports a test's measurements in the test output, and appends them to the file named by TORC_FIGURES, if it is set.
+/// </summary>
 internal static class Figures
 {
     internal static void Report(ITestOutputHelper output, string line)

@@ -5,7 +5,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>Keys whose values follow from their names, to be written through one node and checked through any.</summary>
+/// <summary>
+/// A set of keys with deterministic values, which can be written through one node and verified through any node.
+/// </summary>
 internal sealed class KnownKeys(string prefix, int count, int valueBytes)
 {
     private const int KeysPerBatch = 50;
@@ -26,7 +28,7 @@ internal sealed class KnownKeys(string prefix, int count, int valueBytes)
         });
     }
 
-    /// <summary>Writes all of them; each must be acknowledged.</summary>
+    /// <summary>Writes all keys, and asserts that each write is acknowledged.</summary>
     internal void Write(TorcNode through)
     {
         using RespClient client = through.Connect();
@@ -41,7 +43,9 @@ internal sealed class KnownKeys(string prefix, int count, int valueBytes)
         }
     }
 
-    /// <summary>Reads all of them. A refused read is repeated; a nil or a wrong value fails at once.</summary>
+    /// <summary>
+    /// Reads and verifies all keys. An error reply is retried, but nil or a wrong value fails immediately.
+    /// </summary>
     internal void Check(TorcNode through)
     {
         using RespClient client = through.Connect();

@@ -4,10 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>The Merkle roots that the nodes of a cluster tell.</summary>
+/// <summary>Compares the Merkle roots that the nodes of a cluster report.</summary>
 internal static class Roots
 {
-    /// <summary>Until each partition has the same root on each of its replicas, and all of them tell it.</summary>
+    /// <summary>Waits until all replicas of each partition report the same root.</summary>
     internal static void WaitUntilEqual(TorcCluster cluster, int replicas = 3) => Wait.UntilHolds(() =>
     {
         ILookup<long, string?> roots = cluster.Nodes.SelectMany(Of).ToLookup(static root => root.Partition, static root => root.Root);
@@ -15,7 +15,7 @@ internal static class Roots
         int partitions = ring.RootElement.GetProperty("partitions").GetArrayLength();
         roots.Count.ShouldBe(partitions);
         Enumerable.Range(0, partitions).Where(partition => roots[partition].Count() != replicas || roots[partition].Distinct().Count() != 1)
-            .ShouldBeEmpty("partitions whose replicas differ, or do not all tell a root");
+            .ShouldBeEmpty("partitions whose replicas differ, or do not all report a root");
     });
 
     private static IEnumerable<(long Partition, string? Root)> Of(TorcNode node)

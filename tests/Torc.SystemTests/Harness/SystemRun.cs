@@ -9,21 +9,21 @@ using Xunit.v3;
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>What a test needs of the machine beyond the tools that <c>.ci/setup</c> installs.</summary>
+/// <summary>A privilege that a test requires, in addition to the tools that <c>.ci/setup</c> installs.</summary>
 public enum Need
 {
     Nothing,
 
-    /// <summary>The right to mount a small file system, to fill it.</summary>
+    /// <summary>Permission to mount a small file system, for disk-full tests.</summary>
     Mount,
 
-    /// <summary>The right to make network namespaces and to filter in them.</summary>
+    /// <summary>Permission to create network namespaces and packet filters.</summary>
     Network,
 }
 
 /// <summary>
-/// Whether system tests run. They start real processes and real clients for minutes, so they run when asked to; then
-/// a missing tool is a failure, never a skipped test.
+/// Decides whether system tests run. They run real processes and clients for minutes, so they are opt-in. Once they are
+/// enabled, a missing tool fails a test instead of skipping it.
 /// </summary>
 internal static class SystemRun
 {
@@ -41,7 +41,7 @@ internal static class SystemRun
 
     internal static bool IsAsked => Environment.GetEnvironmentVariable(Variable) == "1";
 
-    /// <summary>Null: run it.</summary>
+    /// <summary>Returns the reason to skip a test, or null if the test should run.</summary>
     internal static string? ReasonToSkip(Need need)
     {
         if (!IsAsked)
@@ -54,7 +54,11 @@ internal static class SystemRun
     private static bool TryMount()
     {
         using var directory = new TemporaryDirectory();
-        using Process? mount = Process.Start(new ProcessStartInfo("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", directory.Path]) { RedirectStandardError = true });
+        using Process? mount = Process.Start(
+            new ProcessStartInfo("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", directory.Path])
+            {
+                RedirectStandardError = true
+            });
         mount!.WaitForExit();
         if (mount.ExitCode != 0)
             return false;

@@ -1,10 +1,11 @@
 namespace Torc.SystemTests.Harness;
 
-/// <summary>A directory that is gone with its test.</summary>
+/// <summary>A temporary directory that is deleted on disposal.</summary>
 public sealed class TemporaryDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("torc-system-").FullName;
 
+    /// <summary>Returns the full path of an entry in the directory.</summary>
     public string Sub(string name) => System.IO.Path.Combine(Path, name);
 
     public void Dispose()

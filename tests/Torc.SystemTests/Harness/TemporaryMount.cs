@@ -1,12 +1,15 @@
 namespace Torc.SystemTests.Harness;
 
-/// <summary>A small file system in memory, to be filled; gone with its test. Needs <see cref="Need.Mount"/>.</summary>
+/// <summary>
+/// A small tmpfs for disk-full tests, which is unmounted on disposal. Requires <see cref="Need.Mount"/>.
+/// </summary>
 internal sealed class TemporaryMount : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
 
     internal TemporaryMount(string size) => Tool.Run("mount", "-t", "tmpfs", "-o", $"size={size}", "tmpfs", _directory.Path).ShouldSucceed();
 
+    /// <summary>Returns the full path of an entry in the file system.</summary>
     internal string Sub(string name) => _directory.Sub(name);
 
     public void Dispose()

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>What a finished tool said.</summary>
+/// <summary>The exit code and output of an external tool.</summary>
 internal sealed record ToolResult(string CommandLine, int ExitCode, string Output, string Errors)
 {
     internal ToolResult ShouldSucceed()
@@ -16,19 +16,21 @@ internal sealed record ToolResult(string CommandLine, int ExitCode, string Outpu
 /// <summary>Runs the real clients and tools that <c>.ci/setup</c> installs, for a bounded time.</summary>
 internal static class Tool
 {
-    /// <summary>Debian's Python, which has Debian's python3-redis; another one earlier in PATH has not.</summary>
+    /// <summary>Debian's Python. Another Python earlier in PATH would lack the python3-redis package.</summary>
     internal const string Python = "/usr/bin/python3";
 
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(120);
 
-    /// <summary>Where the scripts of the clients are.</summary>
+    /// <summary>The directory of the client scripts.</summary>
     internal static string Scripts { get; } = typeof(Tool).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
         .Single(static data => data.Key == "ClientScripts").Value!;
 
-    /// <summary>PATH, behind the folder for what <c>.ci/setup</c> does not get from Debian.</summary>
+    /// <summary>
+    /// PATH, prefixed with the directory of the tools that <c>.ci/setup</c> installs from outside Debian.
+    /// </summary>
     internal static string SearchPath { get; } = $"{Checkout.Sub("tests/tools/bin")}:{Environment.GetEnvironmentVariable("PATH")}";
 
-    /// <summary>The tool's full path. A tool that is not there fails the test.</summary>
+    /// <summary>Returns the tool's full path, or throws if the tool is not installed.</summary>
     internal static string Find(string name)
     {
         IEnumerable<string> folders = SearchPath.Split(':', StringSplitOptions.RemoveEmptyEntries);
@@ -42,7 +44,9 @@ internal static class Tool
 
     internal static ToolResult RunWithInput(string input, string name, params string[] arguments) => RunWithin(TimeLimit, input, name, arguments);
 
-    /// <summary>A command of the SDK that compiles the whole server, which takes minutes on a small machine.</summary>
+    /// <summary>
+    /// Runs a dotnet command with a long time limit, because compiling the server takes minutes on a small machine.
+    /// </summary>
     internal static ToolResult Compile(params string[] arguments) => RunWithin(TimeSpan.FromMinutes(10), "", "dotnet", arguments);
 
     internal static ToolResult RunWithin(TimeSpan limit, string input, string name, string[] arguments)
@@ -63,7 +67,8 @@ internal static class Tool
         {
             process.Kill(entireProcessTree: true);
             process.WaitForExit();
-            throw new TimeoutException($"{commandLine} did not end in {limit.TotalSeconds} s:{Environment.NewLine}{output.GetAwaiter().GetResult()}{errors.GetAwaiter().GetResult()}");
+            throw new TimeoutException($"{commandLine} did not end in {limit.TotalSeconds} s:{Environment.NewLine}"
+                + $"{output.GetAwaiter().GetResult()}{errors.GetAwaiter().GetResult()}");
         }
         return new ToolResult(commandLine, process.ExitCode, output.GetAwaiter().GetResult(), errors.GetAwaiter().GetResult());
     }

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Torc.SystemTests.Harness;
 
-/// <summary>Waits for what another process does. Every wait is bounded and says what it waited for.</summary>
+/// <summary>
+/// Polls for conditions that depend on other processes. Every wait has a timeout, and its failure describes the
+/// condition.
+/// </summary>
 internal static class Wait
 {
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -21,7 +24,7 @@ internal static class Wait
         }
     }
 
-    /// <summary>Repeats an assertion until it holds, and lets its last failure out when it never does.</summary>
+    /// <summary>Retries an assertion until it passes. After the timeout, its last failure propagates.</summary>
     internal static void UntilHolds(Action assertion, TimeSpan? patience = null)
     {
         TimeSpan limit = patience ?? Patience;
@@ -36,7 +39,8 @@ internal static class Wait
             }
             catch (Exception error) when (elapsed.Elapsed < limit && error is ShouldAssertException or IOException)
             {
-                // An assertion that is much work leaves the processors to the nodes for most of the time.
+                // Sleep three times as long as the assertion took, so that an expensive check leaves most of the CPU to
+                // the nodes.
                 Thread.Sleep((int)Math.Clamp(3 * (elapsed.Elapsed - begun).TotalMilliseconds, PollMs, RestMsMax));
             }
         }

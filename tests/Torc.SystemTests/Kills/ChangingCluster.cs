@@ -7,8 +7,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// A cluster of processes whose members change. Two stay and are never killed; through the first of them everything is asked. Of the others
-/// at most one is killed at a time, so that two of three replicas of every key are there.
+/// A cluster of processes whose membership changes. Two stable nodes are never removed or killed, and admin commands go
+/// to the first of them. At most one other node is down at a time, so that every key keeps two of its three replicas.
 /// </summary>
 internal sealed class ChangingCluster : IDisposable
 {
@@ -72,10 +72,13 @@ internal sealed class ChangingCluster : IDisposable
 
     internal void KillAndRemove(TorcNode node) => Ask("REMOVE", $"{KillUntilSeenDown(node)}");
 
-    /// <summary>Asks for a random change, perhaps kills a member in the middle of it, and tells what it did.</summary>
+    /// <summary>
+    /// Requests a random topology change, possibly kills a member during it, and returns a description.
+    /// </summary>
     internal string ChangeSomething(int nodesLeast, int nodesMost)
     {
-        AwaitAllUp(); // one that was killed in the change before may still be starting: the next kill would be the second of two at once
+        // A node killed during the previous change may still be starting, and two nodes must not be down at once.
+        AwaitAllUp();
         List<(long Id, TorcNode Node)> members = Members();
         List<(long Id, TorcNode Node)> goers = [.. members.Where(member => !Stayers.Contains(member.Node))];
         (long id, TorcNode node) = goers[_random.Next(goers.Count)];
@@ -107,10 +110,12 @@ internal sealed class ChangingCluster : IDisposable
         return _random.Next(2) == 0 ? told : told + KillOne(goers);
     }
 
-    /// <summary>No change is under way, as the first node sees it. Nodes that left are stopped.</summary>
+    /// <summary>
+    /// Whether the first node reports that no change is in progress. If so, stops the nodes that have left.
+    /// </summary>
     internal bool IsSettled()
     {
-        // The member that was killed may be the one that is to take copies.
+        // The change may be waiting to move replicas to the killed member.
         if (_killed is { IsRunning: false })
             RestartKilled();
         if (Status("changing").Integer != 0)
@@ -131,7 +136,7 @@ internal sealed class ChangingCluster : IDisposable
     internal string Describe() => string.Join(' ', Client.Call("TORC.CLUSTER", "STATUS").Items.Select(static item => item.ToString()))
         + Environment.NewLine + string.Join(Environment.NewLine, Running.Select(static node => node.Process.Errors));
 
-    /// <summary>Waits until every partition has the same Merkle root on each of its replicas, of which there are as many as wanted.</summary>
+    /// <summary>Waits until every partition has three replicas with the same Merkle root.</summary>
     internal void AssertReplicasAgree(TimeSpan patience) => Wait.UntilHolds(
         () =>
         {
@@ -175,7 +180,7 @@ internal sealed class ChangingCluster : IDisposable
         return $" and kill {id}";
     }
 
-    /// <summary>Returns the node's ID in the cluster.</summary>
+    /// <summary>Kills a node, waits until it is reported as down, and returns its ID in the cluster.</summary>
     private long KillUntilSeenDown(TorcNode node)
     {
         long id = Members().Single(member => member.Node == node).Id;
@@ -189,7 +194,8 @@ internal sealed class ChangingCluster : IDisposable
     {
         TorcNode node = Add(FreePorts.Take(TorcCluster.PortsPerNode), $"--seeds=127.0.0.1:{_all[0].PeerPort},127.0.0.1:{_all[1].PeerPort}");
         node.Start();
-        Wait.Until($"127.0.0.1:{node.PeerPort} to ask to be taken in", () => Status("candidates").Items.Any(candidate => PortOf(candidate.Text) == node.PeerPort),
+        Wait.Until($"127.0.0.1:{node.PeerPort} to ask to join",
+            () => Status("candidates").Items.Any(candidate => PortOf(candidate.Text) == node.PeerPort),
             CandidatePatience, () => node.Process.Errors);
         return node;
     }
@@ -209,9 +215,11 @@ internal sealed class ChangingCluster : IDisposable
         [.. Status("nodes").Items.Select(member => (member.Items[0].Integer, _all.Single(node => node.PeerPort == PortOf(member.Items[1].Text))))];
 
     private void AwaitSeen(long id, string state) => Wait.Until(
-        $"node {id} to be seen {state}", () => Status("nodes").Items.Any(listed => listed.Items[0].Integer == id && listed.Items[3].Text == state), CandidatePatience);
+        $"node {id} to be seen {state}",
+        () => Status("nodes").Items.Any(listed => listed.Items[0].Integer == id && listed.Items[3].Text == state),
+        CandidatePatience);
 
-    /// <summary>Both nodes through which clients write have to see it.</summary>
+    /// <summary>Waits until both stable nodes, which serve the clients, see all members as up.</summary>
     private void AwaitAllUp()
     {
         foreach (TorcNode node in Stayers)
@@ -225,7 +233,7 @@ internal sealed class ChangingCluster : IDisposable
 
     private RespValue Status(string what) => Client.Call("TORC.CLUSTER", "STATUS")[what]!;
 
-    /// <summary>Asks, and waits for the decision.</summary>
+    /// <summary>Requests a topology change, and waits until the cluster has agreed on it.</summary>
     internal void Ask(params string[] change)
     {
         RespValue plan = Client.Call(["TORC.CLUSTER", .. change]);

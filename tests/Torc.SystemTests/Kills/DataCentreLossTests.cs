@@ -4,8 +4,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// Two data centres of three nodes, clients of the one at local levels, and kill -9 of the whole other one under load: once the loss is
-/// noticed no client sees an error, and when the nodes come back they learn by themselves what they missed.
+/// Runs two data centers of three nodes each, with clients at local consistency levels in one, and kills the other
+/// under load. Once the loss is detected, no client may see an error, and the restarted nodes must catch up
+/// automatically.
 /// </summary>
 public sealed class DataCentreLossTests(ITestOutputHelper output)
 {
@@ -14,7 +15,7 @@ public sealed class DataCentreLossTests(ITestOutputHelper output)
     private const int WritesMeanwhile = 20_000;
     private static readonly TimeSpan LoadPatience = TimeSpan.FromMinutes(3);
 
-    /// <summary>The links of killed processes break at once.</summary>
+    /// <summary>Detection is fast, because a killed process's connections close immediately.</summary>
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(1);
 
     [SystemFact]

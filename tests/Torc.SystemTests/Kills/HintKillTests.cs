@@ -6,8 +6,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// kill -9 under load at the defaults: quorum, three copies, sloppy. Once the loss is noticed no write fails, and the nodes that come back have
-/// every value by themselves, in their own copies.
+/// Kills nodes under load with the default settings: three replicas and sloppy quorums. Once the loss is detected, no
+/// write may fail, and the restarted nodes must receive every missed write automatically.
 /// </summary>
 public sealed class HintKillTests(ITestOutputHelper output)
 {
@@ -16,7 +16,7 @@ public sealed class HintKillTests(ITestOutputHelper output)
     private const int WritesMeanwhile = 4_000;
     private static readonly TimeSpan LoadPatience = TimeSpan.FromMinutes(1);
 
-    /// <summary>The links of killed processes break at once.</summary>
+    /// <summary>Detection is fast, because a killed process's connections close immediately.</summary>
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(1);
 
     [SystemTheory]
@@ -28,7 +28,8 @@ public sealed class HintKillTests(ITestOutputHelper output)
         using TorcCluster cluster = TorcCluster.Start(nodes);
         TorcNode[] lost = cluster.Nodes[^kills..], left = cluster.Nodes[..^kills];
         var totals = new LoadTotals();
-        LoadWorker[] workers = [.. Enumerable.Range(0, WorkersPerNode * left.Length).Select(number => new LoadWorker(number, left[number % left.Length], totals, seed))];
+        LoadWorker[] workers = [.. Enumerable.Range(0, WorkersPerNode * left.Length)
+            .Select(number => new LoadWorker(number, left[number % left.Length], totals, seed))];
         (long Refused, long Unknown) atLoss;
         long kept;
         foreach (LoadWorker worker in workers)
@@ -55,17 +56,18 @@ public sealed class HintKillTests(ITestOutputHelper output)
         }
         totals.Problem.ShouldBeNull($"seed {seed}");
         (totals.Refused, totals.Unknown).ShouldBe(atLoss, $"seed {seed}: errors while nodes came back");
-        (kept > 0).ShouldBe(nodes > 3, "with as many nodes as copies nobody can stand in");
+        (kept > 0).ShouldBe(nodes > 3, "hints need a fallback node that is not a replica");
         Wait.Until("every hint to be delivered", () => cluster.Nodes.Sum(HintBytes) == 0);
         foreach (TorcNode node in cluster.Nodes)
             Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience);
         foreach (TorcNode node in cluster.Nodes)
             ReadBack.Through(node, workers).Problems.ShouldBeEmpty($"seed {seed}");
-        Figures.Report(output, $"kill of {kills} of {nodes} nodes, seed {seed}: {totals.Acknowledged} writes acknowledged, at the kill {atLoss.Refused} refused and "
+        Figures.Report(output, $"kill of {kills} of {nodes} nodes, seed {seed}: "
+            + $"{totals.Acknowledged} writes acknowledged, at the kill {atLoss.Refused} refused and "
             + $"{atLoss.Unknown} unknown, afterwards none; {kept} bytes of hints were kept, and delivered");
     }
 
-    /// <summary>What a node's INFO says of the hints that it keeps.</summary>
+    /// <summary>Returns the size of the hints that a node stores for hinted handoff, according to INFO.</summary>
     private static long HintBytes(TorcNode node)
     {
         const string name = "torc_hint_bytes:";

@@ -2,21 +2,21 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Kills;
 
-/// <summary>How one write ended, as its client saw it.</summary>
+/// <summary>The outcome of a write, as its client saw it.</summary>
 internal enum WriteEnd
 {
     Acknowledged,
 
-    /// <summary>An error that promises that nothing was written.</summary>
+    /// <summary>An error that guarantees that nothing was written.</summary>
     Refused,
 
-    /// <summary>TIMEOUT, or the connection broke before the reply: it may have happened, or happen later.</summary>
+    /// <summary>TIMEOUT or a lost connection. The write may have been applied, or may be applied later.</summary>
     Unknown,
 }
 
 /// <summary>
-/// What a client knows of one key. Its writes are numbered from 1 and follow each other; after one with an unknown end
-/// the key is not written again, because that write may still arrive.
+/// Tracks a client's writes to one key, which are sequential and numbered from 1. After a write with an unknown
+/// outcome, the key is not written again, because that write may still be applied.
 /// </summary>
 internal struct KeyRecord
 {
@@ -27,12 +27,12 @@ internal struct KeyRecord
 
     internal readonly bool IsAcknowledged => _acknowledged > 0;
 
-    /// <summary>True when a write of it is under way, or ended without an answer.</summary>
+    /// <summary>Whether a write is in flight or had an unknown outcome.</summary>
     internal readonly bool IsOpen => _open > 0;
 
     internal readonly bool MayBeWritten => _sent < WritesMax && !IsOpen;
 
-    /// <summary>A write is about to be sent; its number.</summary>
+    /// <summary>Records the start of a write, and returns its number.</summary>
     internal int Begin()
     {
         _sent++;
@@ -48,7 +48,10 @@ internal struct KeyRecord
             _open = 0;
     }
 
-    /// <summary>Null when a read may answer <paramref name="value"/> (null: nil); otherwise what is wrong.</summary>
+    /// <summary>
+    /// Returns null if <paramref name="value"/> (null for nil) is a valid result of a read, and otherwise describes the
+    /// violation.
+    /// </summary>
     internal readonly string? Problem(string key, string? value)
     {
         bool isAcknowledged = _acknowledged > 0 ? value == Value(key, _acknowledged) : value is null;

@@ -1,6 +1,8 @@
 namespace Torc.SystemTests.Kills;
 
-/// <summary>How much the tests that kill nodes do: little in CI, all of it with <c>TORC_KILL_TEST=full</c>.</summary>
+/// <summary>
+/// The workload sizes of the tests that kill nodes: small by default, and large with <c>TORC_KILL_TEST=full</c>.
+/// </summary>
 internal sealed record KillScale(
     int Writes, int SingleKills, int KillsOfAll, int KillsOfCounters, int KillsOfWatched,
     int Transactions, int TransactionRounds)

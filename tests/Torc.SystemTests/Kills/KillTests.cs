@@ -5,9 +5,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// The promise of the store: clients write at quorum while nodes are killed with kill -9 and started again, one after
-/// the other and then all at once, and no acknowledged write is missing or undone, through any node.
-/// <c>TORC_KILL_TEST=full</c> runs the million.
+/// Tests the main durability guarantee. Clients write at quorum while nodes are killed (SIGKILL) and restarted, first
+/// one at a time and then all at once. No acknowledged write may be missing or reverted on any node.
+/// <c>TORC_KILL_TEST=full</c> runs a million writes.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -34,7 +34,8 @@ public sealed class KillTests(ITestOutputHelper output)
         (long Wrong, IReadOnlyList<string> Problems)[] readBack = [.. cluster.Nodes.Select(node => ReadBack.Through(node, workers))];
 
         Figures.Report(output, $"kill test, seed {seed}: {totals.Acknowledged} writes acknowledged, {totals.Unknown} unknown, {totals.Refused} refused, "
-            + $"{totals.Reads} reads under load, {scale.SingleKills} kills of one node, {scale.KillsOfAll} of all three, longest pause with one node down {pause.TotalMilliseconds:0} ms, "
+            + $"{totals.Reads} reads under load, {scale.SingleKills} kills of one node, "
+            + $"{scale.KillsOfAll} of all three, longest pause with one node down {pause.TotalMilliseconds:0} ms, "
             + $"{loaded.TotalSeconds:0} s of load, {elapsed.Elapsed.TotalSeconds:0} s in all, lost={readBack.Max(static node => node.Wrong)}");
         totals.Problem.ShouldBeNull($"seed {seed}");
         readBack.SelectMany(static node => node.Problems).ShouldBeEmpty($"seed {seed}");
@@ -42,7 +43,10 @@ public sealed class KillTests(ITestOutputHelper output)
         pause.ShouldBeLessThan(PauseMax, "clients of the nodes that are up do not stop");
     }
 
-    /// <summary>The longest time without an acknowledged write while at most one node was down.</summary>
+    /// <summary>
+    /// Runs the load and the kills. Returns the longest time without an acknowledged write while at most one node was
+    /// down.
+    /// </summary>
     private static TimeSpan RunLoad(TorcCluster cluster, KillScale scale, LoadWorker[] workers, LoadTotals totals, int seed)
     {
         var random = new Random(seed);

@@ -3,7 +3,7 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Kills;
 
-/// <summary>Counts over all workers. Any thread.</summary>
+/// <summary>Thread-safe counters that all load workers share.</summary>
 internal sealed class LoadTotals
 {
     private readonly Lock _gate = new();
@@ -14,7 +14,10 @@ internal sealed class LoadTotals
 
     internal long Acknowledged => Interlocked.Read(ref _acknowledged);
 
-    /// <summary>A read may miss what it could have seen: hints that counted are not all delivered (docs/reference/guarantees.md).</summary>
+    /// <summary>
+    /// Whether stale reads are allowed, because writes that a sloppy quorum stored as hints may not have been delivered
+    /// yet (see docs/reference/guarantees.md).
+    /// </summary>
     internal bool MayReadOldValues { get; set; }
 
     internal long Refused { get; private set; }
@@ -23,7 +26,7 @@ internal sealed class LoadTotals
 
     internal long Reads { get; private set; }
 
-    /// <summary>The first wrong answer that any worker got; null is what everyone hopes for.</summary>
+    /// <summary>The first wrong reply that any worker received, or null.</summary>
     internal string? Problem => Volatile.Read(ref _problem);
 
     internal void AddBatch(int acknowledged, int refused, int unknown, int reads)
@@ -43,7 +46,9 @@ internal sealed class LoadTotals
         }
     }
 
-    /// <summary>Returns when so many more writes were acknowledged, or a worker got a wrong answer.</summary>
+    /// <summary>
+    /// Waits until the given number of additional writes is acknowledged, or a worker gets a wrong reply.
+    /// </summary>
     internal void WaitForMore(int writes, TimeSpan patience)
     {
         long until = Acknowledged + writes;

@@ -7,9 +7,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// One client with one connection to one node, which it comes back to whenever it lost it. It sends batches of writes
-/// of its own keys, new ones and ones that it wrote before, each batch with some reads of its own acknowledged keys,
-/// and writes down how each ended. It runs until it is told to stop; its records are read afterwards.
+/// A background client of one node, which reconnects whenever it loses its connection. Each batch writes new and
+/// existing keys of this worker, and reads some of its acknowledged keys. The worker records the outcome of every
+/// write, for verification after it has stopped.
 /// </summary>
 internal sealed class LoadWorker
 {
@@ -19,7 +19,7 @@ internal sealed class LoadWorker
     private const int PauseMs = 20;
     private const int KeysMax = 4_000_000;
 
-    /// <summary>The errors that promise that nothing was written.</summary>
+    /// <summary>The errors that guarantee that nothing was written.</summary>
     private static readonly string[] Refusals = ["UNAVAILABLE", "LOADING", "BUSY", "STALEMAP"];
 
     private readonly string _name;
@@ -42,10 +42,10 @@ internal sealed class LoadWorker
 
     internal const int WritesPerBatch = NewKeysPerBatch + OldKeysPerBatch;
 
-    /// <summary>Beyond it only keys that there are get written again.</summary>
+    /// <summary>The maximum number of keys. Once it is reached, the worker only overwrites existing keys.</summary>
     internal int NewKeysMax { get; init; } = KeysMax;
 
-    /// <summary>Between two batches.</summary>
+    /// <summary>The pause between batches.</summary>
     internal int RestMs { get; init; }
 
     internal int Keys { get; private set; }
@@ -60,7 +60,10 @@ internal sealed class LoadWorker
 
     internal string Key(int index) => string.Create(CultureInfo.InvariantCulture, $"{_name}{index}");
 
-    /// <summary>Null when a read of the key may answer <paramref name="value"/>.</summary>
+    /// <summary>
+    /// Returns null if <paramref name="value"/> is a valid result of reading the key, and otherwise describes the
+    /// violation.
+    /// </summary>
     internal string? Problem(int index, string? value) => _records[index].Problem(Key(index), value);
 
     private void Run()
@@ -93,7 +96,10 @@ internal sealed class LoadWorker
         }
     }
 
-    /// <summary>A connection that takes commands: a node that is reading its data accepts, says so, and closes.</summary>
+    /// <summary>
+    /// Connects, and checks that the node accepts commands. A node that is still loading its data accepts the
+    /// connection, replies with an error, and closes it.
+    /// </summary>
     private RespClient Connect()
     {
         RespClient client = _node.Connect();
@@ -130,7 +136,7 @@ internal sealed class LoadWorker
         }
         finally
         {
-            // A write whose reply never came stays open in its record.
+            // A write that got no reply stays pending in its key's record.
             _totals.AddBatch(acknowledged, refused, _batch.Count - acknowledged - refused, readsDone);
         }
         if (acknowledged == 0 || RestMs > 0)
@@ -152,7 +158,7 @@ internal sealed class LoadWorker
         return Keys++;
     }
 
-    /// <summary>Up to <paramref name="count"/> different keys that suit.</summary>
+    /// <summary>Picks up to <paramref name="count"/> distinct random keys that match the predicate.</summary>
     private HashSet<int> Pick(int keys, int count, Func<KeyRecord, bool> suits)
     {
         var picked = new HashSet<int>();
@@ -165,7 +171,7 @@ internal sealed class LoadWorker
         return picked;
     }
 
-    /// <summary>An error is no answer; any other reply must be right.</summary>
+    /// <summary>Verifies the reply to a read. Returns false for an error reply, which is ignored.</summary>
     private bool CheckRead(int index, RespValue reply)
     {
         if (RespClient.IsError(reply))

@@ -11,7 +11,9 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
 {
     private const int Shops = 100, RowsPerBatch = 500;
 
-    /// <summary>ARGV[1] makes each row take longer: few rows too must leave the time to kill a node.</summary>
+    /// <summary>
+    /// Totals the sales per shop. ARGV[1] slows down each row, so that even a small run leaves time to kill a node.
+    /// </summary>
     private const string Script = """
         return {
           map = function(key, value, type)
@@ -74,7 +76,7 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
 
     private static IReadOnlyList<RespValue> Running(RespClient client) => client.Call("TORC.MAPREDUCE", "STATUS").Items;
 
-    /// <summary>Writes sales as hashes, JSON and strings, and gives the reply that the script has to have.</summary>
+    /// <summary>Writes sales as hashes, JSON and strings, and returns the script's expected reply.</summary>
     private static string Sell(RespClient client)
     {
         var random = new Random(22);
@@ -87,7 +89,12 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
                 (long count, long sum) = totals.GetValueOrDefault(shop);
                 totals[shop] = (count + 1, sum + price);
                 string json = $$"""{"shop":"{{shop}}","price":{{price}}}""";
-                client.Append((row % 3) switch { 0 => ["HSET", key, "shop", shop, "price", $"{price}"], 1 => ["JSON.SET", key, "$", json], _ => (string[])["SET", key, json] });
+                client.Append((row % 3) switch
+                {
+                    0 => ["HSET", key, "shop", shop, "price", $"{price}"],
+                    1 => ["JSON.SET", key, "$", json],
+                    _ => (string[])["SET", key, json]
+                });
             }
             client.Flush();
             for (int row = 0; row < RowsPerBatch; row++)

@@ -5,8 +5,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// A cluster of five under load whose members come, go, are replaced and change their weights, one random change after another, with kill -9 of
-/// members in the middle: clients of the two nodes that stay see next to nothing, and no acknowledged write is lost.
+/// Applies random joins, removals, replacements and weight changes to a five-node cluster under load, and kills members
+/// during the changes. Clients of the two stable nodes must see almost no errors, and no acknowledged write may be
+/// lost.
 /// </summary>
 public sealed class MembershipChangeTests(ITestOutputHelper output)
 {
@@ -16,7 +17,8 @@ public sealed class MembershipChangeTests(ITestOutputHelper output)
     private const int WorkersPerNode = 2;
     private const int WritesBefore = 2_000;
 
-    // Enough that a kill always meets writes, and little enough that copying them is not all that a hundred changes do.
+    // The load is high enough that every kill interrupts writes, but low enough that moving data does not dominate a
+    // run of 100 changes.
     private const int NewKeysMax = 25_000;
     private const int RestMs = 5;
     private const double AnsweredAtLeast = 0.999;
@@ -29,7 +31,12 @@ public sealed class MembershipChangeTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         using var members = new ChangingCluster(NodesAtStart, seed);
         var totals = new LoadTotals();
-        LoadWorker[] workers = [.. Enumerable.Range(0, 2 * WorkersPerNode).Select(number => new LoadWorker(number, members.Stayers[number % 2], totals, seed) { NewKeysMax = NewKeysMax, RestMs = RestMs })];
+        LoadWorker[] workers = [.. Enumerable.Range(0, 2 * WorkersPerNode).Select(number =>
+            new LoadWorker(number, members.Stayers[number % 2], totals, seed)
+            {
+                NewKeysMax = NewKeysMax,
+                RestMs = RestMs
+            })];
         foreach (LoadWorker worker in workers)
             worker.Start();
         var told = new List<string>();
@@ -54,7 +61,9 @@ public sealed class MembershipChangeTests(ITestOutputHelper output)
         members.AssertReplicasAgree(ChangePatience);
         double answered = (double)totals.Acknowledged / (totals.Acknowledged + totals.Refused + totals.Unknown);
         Figures.Report(output, string.Create(CultureInfo.InvariantCulture,
-            $"{Changes} changes of membership with {members.Kills} kills, seed {seed}: {totals.Acknowledged} writes acknowledged, {totals.Refused} refused, {totals.Unknown} unknown, {answered:P3} answered, lost = 0"));
+            $"{Changes} changes of membership with {members.Kills} kills, seed {seed}: "
+            + $"{totals.Acknowledged} writes acknowledged, {totals.Refused} refused, {totals.Unknown} unknown, "
+            + $"{answered:P3} answered, lost = 0"));
         answered.ShouldBeGreaterThanOrEqualTo(AnsweredAtLeast, $"seed {seed}: {string.Join("; ", told)}");
     }
 }

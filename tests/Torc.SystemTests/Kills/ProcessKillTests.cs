@@ -4,8 +4,8 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>
-/// One node alone, killed with kill -9 under load and started again: without a sync before each reply, too, it comes back with
-/// everything that it acknowledged, because the operating system had it.
+/// Kills (SIGKILL) and restarts a single node under load. Even without a sync before each reply, it must keep every
+/// acknowledged write, because the data had reached the operating system.
 /// </summary>
 public sealed class ProcessKillTests(ITestOutputHelper output)
 {

@@ -4,7 +4,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Kills;
 
-/// <summary>Reads every key of every worker through one node and compares with what the worker was told.</summary>
+/// <summary>Reads every worker's keys through one node, and checks them against the recorded write outcomes.</summary>
 internal static class ReadBack
 {
     private const int KeysPerBatch = 100;
@@ -12,10 +12,12 @@ internal static class ReadBack
     private const int TriesMax = 20;
     private const int RetryPauseMs = 200;
 
-    /// <summary>How many keys are wrong, and the first of them in words.</summary>
-    /// <param name="node">Reads go to it.</param>
-    /// <param name="workers">Who wrote.</param>
-    /// <param name="level">Of the reads; <c>ONE</c> shows a replica's own copy. By default the cluster's.</param>
+    /// <summary>Returns the number of wrong keys, and descriptions of the first few.</summary>
+    /// <param name="node">The node to read through.</param>
+    /// <param name="workers">The workers that wrote the keys.</param>
+    /// <param name="level">
+    /// The read consistency level, or null for the cluster's default. <c>ONE</c> reads the node's own replica.
+    /// </param>
     internal static (long Wrong, IReadOnlyList<string> Problems) Through(TorcNode node, IReadOnlyList<LoadWorker> workers, string? level = null)
     {
         long wrong = 0;
@@ -45,7 +47,7 @@ internal static class ReadBack
         return (wrong, problems);
     }
 
-    /// <summary>A read that is refused or times out is repeated: it says nothing about the key.</summary>
+    /// <summary>Reads the keys, and retries after an error reply, which reveals nothing about their values.</summary>
     private static string?[] Read(RespClient client, string[] keys)
     {
         for (int tries = 1; ; tries++)

@@ -11,7 +11,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Kills;
 
-/// <summary>The node that a program takes its configuration from is killed, again and again, while keys change through another.</summary>
+/// <summary>
+/// Repeatedly kills the node from which an application watches its configuration, while the keys are changed through
+/// another node.
+/// </summary>
 public sealed class WatcherKillTests(ITestOutputHelper output)
 {
     private const int Keys = 50;
@@ -25,7 +28,8 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
         List<double> quietMs = [], afterKillMs = [];
         ConcurrentQueue<string> gaps = [];
         Write(cluster[0], "Steady", "there");
-        using var configuration = (ConfigurationRoot)new ConfigurationBuilder().AddTorc(cluster.HostsAndPorts.Replace(' ', ','), "shop:", ProviderTests.Patient).Build();
+        using var configuration = (ConfigurationRoot)new ConfigurationBuilder()
+            .AddTorc(cluster.HostsAndPorts.Replace(' ', ','), "shop:", ProviderTests.Patient).Build();
         using IDisposable reloads = ChangeToken.OnChange(configuration.GetReloadToken, () =>
         {
             if (configuration["Steady"] is null)
@@ -47,7 +51,8 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
         }
 
         gaps.ShouldBeEmpty();
-        Figures.Report(output, $"a changed flag reaches a program, median and most: {Told(quietMs)}; right after each of {afterKillMs.Count} kills of its node: {Told(afterKillMs)}");
+        Figures.Report(output, $"median and maximum time for a changed flag to reach an application: {Told(quietMs)}; "
+            + $"right after each of {afterKillMs.Count} kills of its node: {Told(afterKillMs)}");
 
         void Write(TorcNode node, string name, string? value)
         {
@@ -62,7 +67,8 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
                 Write(node, $"Key{random.Below(Keys)}", random.Chance(0.3) ? null : $"{random.Below(1_000_000)}");
         }
 
-        // One look of a watcher is no single moment: a key that was written just before the flag may come with the next.
+        // Wait for all values, because a watcher's update is not a snapshot: a key that was written just before the
+        // flag may arrive in the next update.
         double TimeOfFlag(TorcNode node, string value)
         {
             Write(node, "Flag", value);

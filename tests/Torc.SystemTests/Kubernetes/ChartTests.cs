@@ -4,7 +4,7 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Kubernetes;
 
-/// <summary>What Helm makes of the chart without a cluster.</summary>
+/// <summary>Tests the Helm chart by linting and rendering it, without a cluster.</summary>
 [Trait(Nightly.Trait, Nightly.Kubernetes)]
 public sealed class ChartTests
 {

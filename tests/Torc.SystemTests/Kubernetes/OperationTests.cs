@@ -4,7 +4,9 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Kubernetes;
 
-/// <summary>The chart's features and the guide's procedures, with real nodes in the pods.</summary>
+/// <summary>
+/// Tests the Helm chart's features and the procedures in the Kubernetes guide, with real nodes in the pods.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Kubernetes)]
 public sealed class OperationTests : IDisposable
 {
@@ -213,7 +215,7 @@ public sealed class OperationTests : IDisposable
 
     private void AwaitFinding(string text) => _cluster.Await(text, () => _cluster.Logs().Contains(text));
 
-    /// <summary>Its volume has no node affinity.</summary>
+    /// <summary>Creates a claim for a network volume, which has no node affinity.</summary>
     private void CreateClaim(string name, string mode) => _cluster.Run($$"""
         kubectl create -f - <<END
         apiVersion: v1

@@ -2,7 +2,10 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Kubernetes;
 
-/// <summary>A rollout never takes a second node away, and the guard that ensures this blocks nothing else.</summary>
+/// <summary>
+/// Tests that a rollout never stops a pod while another is down, and that the guard (two admission policies) that
+/// ensures this blocks nothing else.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Kubernetes)]
 public sealed class RolloutTests : IDisposable
 {

@@ -113,7 +113,7 @@ internal sealed class TestCluster : IDisposable
     internal void Await(string what, Func<bool> condition) => Wait.Until(what, () =>
     {
         _process.HasExited.ShouldBeFalse(_process.Errors);
-        Thread.Sleep(TimeSpan.FromSeconds(1)); // each look starts a process
+        Thread.Sleep(TimeSpan.FromSeconds(1)); // Poll slowly, because each check starts a process.
         return condition();
     }, Patience, Describe);
 

@@ -4,13 +4,13 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Memcached;
 
-/// <summary>A connection that shows each byte of memcached's protocol. It blocks; every read and write is bounded.</summary>
+/// <summary>A raw, blocking client for memcached's text protocol. Every read and write has a timeout.</summary>
 internal sealed class MemcachedClient(Stream stream) : IDisposable
 {
     private const int TimeLimitMs = 30_000;
     private readonly StreamReader _reader = new(stream, Encoding.Latin1);
 
-    /// <summary>As soon as somebody listens.</summary>
+    /// <summary>Connects to a port, retrying until the server listens.</summary>
     internal static NetworkStream Connect(int port)
     {
         NetworkStream? stream = null;
@@ -33,10 +33,12 @@ internal sealed class MemcachedClient(Stream stream) : IDisposable
 
     internal void Send(string lines) => stream.Write(Encoding.Latin1.GetBytes(lines + "\r\n"));
 
-    /// <summary>Null when the connection is closed.</summary>
+    /// <summary>Reads a line, or returns null if the connection is closed.</summary>
     internal string? ReadLine() => _reader.ReadLine();
 
-    /// <summary>The lines before the next MN, joined by |.</summary>
+    /// <summary>
+    /// Reads up to the next MN (the reply to the meta no-op command), and returns the preceding lines joined by "|".
+    /// </summary>
     internal string ReadUntilNoOperation()
     {
         var lines = new List<string>();
@@ -45,7 +47,7 @@ internal sealed class MemcachedClient(Stream stream) : IDisposable
         return string.Join('|', lines);
     }
 
-    /// <summary>All that is answered to these lines.</summary>
+    /// <summary>Sends the lines followed by a no-op, and returns all their replies.</summary>
     internal string Call(string lines)
     {
         Send(lines + "\r\nmn");

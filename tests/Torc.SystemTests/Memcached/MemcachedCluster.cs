@@ -2,7 +2,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Memcached;
 
-/// <summary>Three nodes with a port for memcached clients each, started when the first test asks for one.</summary>
+/// <summary>A fixture of three nodes with memcached ports, which start on first use.</summary>
 public sealed class MemcachedCluster : IDisposable
 {
     private const int Count = 3;

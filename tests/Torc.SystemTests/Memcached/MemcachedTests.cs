@@ -8,7 +8,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Memcached;
 
-/// <summary>The port for memcached clients, beside Debian's memcached and with real clients.</summary>
+/// <summary>Tests the memcached port with real clients, and by comparison with Debian's memcached.</summary>
 public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<MemcachedCluster>
 {
     private const int Requests = 2_000, DifferencesMax = 20;
@@ -23,6 +23,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             using MemcachedTwin real = new(new MemcachedClient(MemcachedClient.Connect(port))), torc = new(shared.Connect(0));
             torc.BeginAnew();
             var requests = new RandomMemcachedRequests(seed: 21);
+            // For each request: its key, and a "request -> reply" line for failure messages.
             var history = new List<(string Key, string Told)>();
             var differences = new List<string>();
             for (int step = 0; step < Requests && differences.Count < DifferencesMax; step++)
@@ -32,7 +33,9 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
                 history.Add((key, $"{Cut(lines)} -> {Cut(expected)}"));
                 if (got == expected)
                     continue;
-                differences.Add($"{string.Join('\n', history.Where(one => one.Key == key).TakeLast(5).Select(static one => one.Told))}\nbut request {step} got {Cut(got)}");
+                differences.Add(
+                    $"{string.Join('\n', history.Where(one => one.Key == key).TakeLast(5).Select(static one => one.Told))}"
+                    + $"\nbut request {step} got {Cut(got)}");
                 real.BeginAnew();
                 torc.BeginAnew();
             }
@@ -44,7 +47,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             memcached.WaitForExit();
         }
 
-        // The runner loses a result whose message has a zero.
+        // The test runner drops a result whose message contains a NUL character.
         static string Cut(string text) => text[..Math.Min(text.Length, 100)].Replace("\r\n", "|").Replace('\0', '?');
     }
 
@@ -52,7 +55,9 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
     [InlineData("node", "node/memcached.js")]
     [InlineData(Tool.Python, "python/memcached.py")]
     public void Client_libraries_work_through_all_nodes(string interpreter, string script) =>
-        Tool.Run(interpreter, [Path.Combine(Tool.Scripts, script), .. Enumerable.Range(0, 3).Select(node => $"{shared.PortOf(node)}")]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+        Tool.Run(interpreter,
+            [Path.Combine(Tool.Scripts, script), .. Enumerable.Range(0, 3).Select(node => $"{shared.PortOf(node)}")])
+            .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
     public void The_tools_of_libmemcached_find_a_memcached()
@@ -72,8 +77,11 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         using MemcachedClient client = shared.Connect(1);
         string value = new('v', 2_000);
         client.Call($"set piped 0 0 {value.Length}\r\n{value}").ShouldBe("STORED");
-        Task sent = Task.Run(() => client.Send($"get{string.Concat(Enumerable.Repeat(" piped", count))}\r\n{string.Concat(Enumerable.Repeat("bogus\r\n", count))}mn\r\nquit"));
-        client.ReadUntilNoOperation().ShouldBe($"{string.Concat(Enumerable.Repeat($"VALUE piped 0 {value.Length}|{value}|", count))}END{string.Concat(Enumerable.Repeat("|ERROR", count))}");
+        Task sent = Task.Run(() => client.Send($"get{string.Concat(Enumerable.Repeat(" piped", count))}\r\n"
+            + $"{string.Concat(Enumerable.Repeat("bogus\r\n", count))}mn\r\nquit"));
+        client.ReadUntilNoOperation().ShouldBe(
+            $"{string.Concat(Enumerable.Repeat($"VALUE piped 0 {value.Length}|{value}|", count))}END"
+            + $"{string.Concat(Enumerable.Repeat("|ERROR", count))}");
         client.ReadLine().ShouldBeNull();
         await sent;
     }
@@ -83,7 +91,8 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take();
-        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"), [$"--memcached-port={port}", "--requirepass=sesame", "--segment-bytes=1mb"]);
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"),
+            [$"--memcached-port={port}", "--requirepass=sesame", "--segment-bytes=1mb"]);
         node.Restart();
         string stored;
         using (MemcachedClient first = LogIn(port))
@@ -111,7 +120,8 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         using var root = new TemporaryDirectory();
         using var files = new CertificateSet();
         int port = FreePorts.Take();
-        string[] options = [$"--memcached-port={port}", "--storage=memory", "--tls-clients=required", "--tls-auth-clients=yes", "--tls-auth-clients-user=CN", $"--aclfile={root.Sub("users")}"];
+        string[] options = [$"--memcached-port={port}", "--storage=memory", "--tls-clients=required",
+            "--tls-auth-clients=yes", "--tls-auth-clients-user=CN", $"--aclfile={root.Sub("users")}"];
         File.WriteAllLines(root.Sub("users"), ["user default off", $"user {CertificateSet.ClientName} on ~bill:* +@string"]);
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"), [.. options, .. files.NodeOptions(0)]);
         node.Restart();
@@ -121,13 +131,19 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             plain.ReadLine().ShouldNotBeNull().ShouldMatch("^SERVER_ERROR .*requires TLS");
         }
 
-        using X509Certificate2 authority = X509CertificateLoader.LoadCertificateFromFile(files.Authority), own = X509Certificate2.CreateFromPemFile(files.ClientCertificate, files.ClientKey);
+        using X509Certificate2 authority = X509CertificateLoader.LoadCertificateFromFile(files.Authority),
+            own = X509Certificate2.CreateFromPemFile(files.ClientCertificate, files.ClientKey);
         using var ssl = new SslStream(MemcachedClient.Connect(port));
         ssl.AuthenticateAsClient(new SslClientAuthenticationOptions
         {
             TargetHost = "db0",
             ClientCertificateContext = SslStreamCertificateContext.Create(own, null, offline: true),
-            CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { authority }, RevocationMode = X509RevocationMode.NoCheck },
+            CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                CustomTrustStore = { authority },
+                RevocationMode = X509RevocationMode.NoCheck
+            },
         });
         using var client = new MemcachedClient(ssl);
         client.Call("set bill:1 3 0 1\r\nx\r\nget bill:1\r\nget other").ShouldStartWith("STORED|VALUE bill:1 3 1|x|END|CLIENT_ERROR NOPERM");

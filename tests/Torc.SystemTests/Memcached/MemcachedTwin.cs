@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Torc.SystemTests.Memcached;
 
 /// <summary>
-/// One of two servers whose replies are to be the same. Each has CAS numbers of its own, so they are shown as the how-manieth that it told: then they have to change
-/// at the same moments. Times to live are shown in thousands of seconds.
+/// A memcached client that normalizes replies, so that two servers can be compared. Each server has its own CAS values,
+/// so they are numbered in order of first appearance, which still checks that they change on the same requests. TTLs
+/// are rounded up to thousands of seconds.
 /// </summary>
 internal sealed class MemcachedTwin(MemcachedClient client) : IDisposable
 {

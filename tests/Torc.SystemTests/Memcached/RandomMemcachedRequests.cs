@@ -3,8 +3,9 @@ using System.Text;
 namespace Torc.SystemTests.Memcached;
 
 /// <summary>
-/// Requests of both protocols on a few keys, some of them malformed. They keep clear of what docs/operations/memcached.md lists as different.
-/// <see cref="CasMark"/> stands for the CAS that the server in question has told of the key last.
+/// Generates random text and meta protocol requests on a few keys, some of them malformed. It avoids the known
+/// differences listed in docs/operations/memcached.md. <see cref="CasMark"/> is a placeholder for the CAS value that
+/// the server last returned for the key.
 /// </summary>
 internal sealed class RandomMemcachedRequests(int seed)
 {
@@ -12,10 +13,13 @@ internal sealed class RandomMemcachedRequests(int seed)
 
     private static readonly string[] Malformed =
     [
-        "", "bogus", "GET K", "get", "gat", "gat 100", "gat soon K", "set K 0 0", "set K 0 0 1 2 3", "set K 0 0 x", "set K 0 0 -1", "set K 0 0 1\r\nxy", "cas K 0 0 1",
-        "delete", "delete K 5", "delete K 0 0", "delete K 5 noreply", "delete K 0 noreply x", "incr K", "incr K x", "incr K -1", "decr K 18446744073709551616", "incr K x noreply",
+        "", "bogus", "GET K", "get", "gat", "gat 100", "gat soon K", "set K 0 0", "set K 0 0 1 2 3", "set K 0 0 x",
+        "set K 0 0 -1", "set K 0 0 1\r\nxy", "cas K 0 0 1",
+        "delete", "delete K 5", "delete K 0 0", "delete K 5 noreply", "delete K 0 noreply x", "incr K", "incr K x",
+        "incr K -1", "decr K 18446744073709551616", "incr K x noreply",
         "touch K", "touch K x", "flush_all x", "verbosity", "verbosity 0", "verbosity 0 noreply", "stats bogus",
-        "mg", "mg K v v", "mg K !", "mg K Tx", "mg K T", "mg ! b", "mg K O" + new string('o', 32), "ms K", "ms K x", "ms K 1 MX\r\nx", "ms K 1 MSS\r\nx", "ms K 1 Fx\r\nx", "ms K 1 !\r\nx",
+        "mg", "mg K v v", "mg K !", "mg K Tx", "mg K T", "mg ! b", "mg K O" + new string('o', 32), "ms K", "ms K x",
+        "ms K 1 MX\r\nx", "ms K 1 MSS\r\nx", "ms K 1 Fx\r\nx", "ms K 1 !\r\nx",
         "ms K 1\r\nxy", "md", "md K !", "md K Cx", "ma", "ma K MX", "ma K Dx", "ma K q q", "me", "me none", "mx K",
         "get " + new string('k', 251), "incr " + new string('k', 251) + " 1", "mg " + new string('k', 251), "get " + new string('k', 250),
     ];
@@ -37,7 +41,8 @@ internal sealed class RandomMemcachedRequests(int seed)
             6 => $"{Pick("incr", "decr")} {key} {Pick("0", "1", "96", "18446744073709551615")}{quiet}{AfterCount(key)}",
             7 => $"delete {key}{Pick("", " 0")}{quiet}",
             8 or 9 => $"mg {Named(key)}{Some("R5000")}{Some($"T{LiveTime()}")}{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
-            10 or 11 => $"ms {Named(key, $" {value.Length}")}{Shuffled($"T{Time()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
+            10 or 11 => $"ms {Named(key, $" {value.Length}")}{Shuffled(
+                $"T{Time()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
             12 => $"md {Named(key)}{Shuffled($"C{Cas()}", Pick("I", $"I T{LiveTime()}"), "k", "q", "O2")}",
             13 => $"ma {key}{Some("N1000")}{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}{AfterCount(key)}",
             14 => Pick($"gets {key}", $"mg {key} N1000{Shuffled("v", "c", "t", "k", "q")}"),
@@ -45,20 +50,30 @@ internal sealed class RandomMemcachedRequests(int seed)
         });
     }
 
-    /// <summary>memcached pads a number that became shorter: all but the value is looked at, and then it is replaced.</summary>
+    /// <summary>
+    /// Returns the requests that follow an increment or decrement. memcached pads a number that became shorter, so they
+    /// read only the item's metadata and then replace its value.
+    /// </summary>
     private string AfterCount(string key) => $"\r\nmg {key} f t c\r\nreplace {key} 3 {LiveTime()} 2\r\n{_random.Next(10, 100)}";
 
     private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
 
     private string Time() => _random.Next(12) == 0 ? Pick("-1", "2592001") : LiveTime();
 
-    /// <summary>Whole thousands of seconds, so that those that pass during a test can be told from them.</summary>
+    /// <summary>
+    /// Returns a TTL in whole thousands of seconds, so that the time that passes during a test can be rounded away.
+    /// </summary>
     private string LiveTime() => Pick("0", "0", "1000", "9000", "2592000");
 
     private string Cas() => _random.Next(5) == 0 ? "123456789" : CasMark;
 
-    /// <summary>memcached returns a key as it was written when the item was made: those in Base64 are others.</summary>
-    private string Named(string key, string behind = "") => _random.Next(6) == 0 ? $"{Convert.ToBase64String(Encoding.ASCII.GetBytes("\0 " + key))}{behind} b" : key + behind;
+    /// <summary>
+    /// Returns the key, or occasionally a different, Base64-encoded key. The two forms never name the same item,
+    /// because memcached returns a key in the encoding with which the item was created.
+    /// </summary>
+    private string Named(string key, string behind = "") => _random.Next(6) == 0
+        ? $"{Convert.ToBase64String(Encoding.ASCII.GetBytes("\0 " + key))}{behind} b"
+        : key + behind;
 
     private string Some(string flag) => _random.Next(4) == 0 ? " " + flag : "";
 

@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Migration;
 
-/// <summary>Files that real servers wrote, and files and keys that real servers have to accept.</summary>
+/// <summary>
+/// Imports files written by real Redis and Valkey servers, and checks that those servers accept Torc's exports and
+/// MIGRATE.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Migration)]
 public sealed class FileMigrationTests : IDisposable
 {

@@ -5,7 +5,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Migration;
 
-/// <summary>What an import accepts as its source, and how it affects the source, backups and the status.</summary>
+/// <summary>
+/// Tests which sources an import accepts, and how it affects the source, backups and <c>torc status</c>.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Migration)]
 public sealed class ImportSurroundingsTests : IDisposable
 {

@@ -196,7 +196,7 @@ public sealed class IncompleteImportTests : IDisposable
         Transfer.Run(cluster[0], 1, "import", Transfer.Url(shards.Ports.Last())).ShouldContain("moving hash slots");
     }
 
-    /// <summary>Follows without --verify, and returns once the keys have been copied.</summary>
+    /// <summary>Starts <c>torc import --follow</c> without <c>--verify</c>, and waits for the initial copy.</summary>
     private static TorcProcess Follow(int port, TorcNode node, params string[] options) =>
         Transfer.Follow(node, [Transfer.Url(port), .. options]);
 

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Migration;
 
-/// <summary>Follows docs/operations/migrating.md from the first import to the way back.</summary>
+/// <summary>
+/// Runs the commands of docs/operations/migrating.md, from the first import to the export back to Redis.
+/// <see cref="PageTerminal.Take"/> compares each command's output with the page.
+/// </summary>
 public sealed class MigrationPageTests
 {
     [SystemFact]

@@ -20,7 +20,7 @@ internal static class ServerContents
         return [.. lines.Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Shows only the lines that differ.</summary>
+    /// <summary>Asserts that a server has the expected contents. A failure shows only the lines that differ.</summary>
     internal static void ShouldHave(int port, string[] expected)
     {
         string[] actual = Of(port);

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Migration;
 
-/// <summary>Seeded writes of every type, most of which give another result if they are repeated or reordered.</summary>
+/// <summary>
+/// Generates seeded writes of every type on the source of a migration. Most give a different result if they are
+/// repeated or reordered.
+/// </summary>
 internal sealed class SourceWorkload(IEnumerable<int> ports, int seed) : IDisposable
 {
     private const string Library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";

@@ -12,14 +12,14 @@ internal static class Transfer
 
     internal static string Url(int port) => $"redis://127.0.0.1:{port}";
 
-    /// <summary>Returns all output.</summary>
+    /// <summary>Runs a torc command against a node, checks its exit code, and returns its stdout and stderr.</summary>
     internal static string Run(TorcNode node, int exitCode, params string[] arguments)
     {
         using TorcProcess process = TorcProcess.Start([.. arguments, $"--node=127.0.0.1:{node.Port}"]);
         return End(process, exitCode);
     }
 
-    /// <summary>Returns once the keys have been copied.</summary>
+    /// <summary>Starts <c>torc import --follow --verify</c>, and waits for the initial copy.</summary>
     internal static TorcProcess Follow(int port, TorcNode node) => Follow(node, Url(port), "--verify");
 
     internal static TorcProcess Follow(TorcNode node, params string[] arguments)

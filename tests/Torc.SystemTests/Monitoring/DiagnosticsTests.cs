@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Monitoring;
 
-/// <summary>What the log and <c>/readyz</c> tell an operator about failures of real processes.</summary>
+/// <summary>Tests how the log and <c>/readyz</c> report failures of real processes.</summary>
 public sealed class DiagnosticsTests
 {
     private const string Partitions = "--partitions=16";

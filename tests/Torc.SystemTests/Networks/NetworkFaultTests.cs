@@ -5,8 +5,8 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Networks;
 
 /// <summary>
-/// Real nodes on hosts of their own whose network fails under load for longer than it takes to notice, and processes that pause. Afterwards
-/// every node has every acknowledged write in its own copies, by itself.
+/// Injects network faults and process pauses under load, for longer than failure detection takes. Afterward, every
+/// node's own replicas must receive all acknowledged writes automatically.
 /// </summary>
 public sealed class NetworkFaultTests(ITestOutputHelper output)
 {
@@ -79,9 +79,11 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
         totals.Problem.ShouldBeNull($"seed {seed}");
         foreach (TorcNode node in cluster.Nodes)
             node.WaitUntilReady();
-        // Node after node: clients come before catching up, so reading through all at once would hold up what is waited for.
+        // Check one node at a time. Client requests have priority over repair, so reading through all nodes at once
+        // would delay the catch-up.
         foreach (TorcNode node in cluster.Nodes)
             Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience);
-        Figures.Report(output, $"network fault, seed {seed}: {totals.Acknowledged} writes acknowledged, {meanwhile} of them during the fault, {totals.Refused} refused, {totals.Unknown} unknown, none lost");
+        Figures.Report(output, $"network fault, seed {seed}: {totals.Acknowledged} writes acknowledged, "
+            + $"{meanwhile} of them during the fault, {totals.Refused} refused, {totals.Unknown} unknown, none lost");
     }
 }

@@ -4,9 +4,10 @@ using Torc.SystemTests.Harness;
 namespace Torc.SystemTests.Networks;
 
 /// <summary>
-/// A network of hosts of its own: a namespace for each node, joined by a bridge that this process is on too, and nftables rules that drop what
-/// a test wants dropped between nodes, never what comes from the test. All of it is named after this process and gone with this object; what a
-/// killed run left behind is removed by the next one. Needs <see cref="Need.Network"/>.
+/// A private network for fault injection. Each node has a network namespace, and a bridge connects them to each other
+/// and to the test process. nftables rules drop traffic between nodes, but never traffic from the test. All resources
+/// are named after the process ID and removed on disposal, or by the next run if the process was killed. Requires
+/// <see cref="Need.Network"/>.
 /// </summary>
 internal sealed class TestNetwork : IDisposable
 {
@@ -40,7 +41,7 @@ internal sealed class TestNetwork : IDisposable
 
     internal static string AddressOf(int node) => Address(node + 1);
 
-    /// <summary>Null: such networks can be made here.</summary>
+    /// <summary>Returns the reason why a test network cannot be created on this machine, or null if it can.</summary>
     internal static string? FindObstacle()
     {
         try
@@ -54,7 +55,7 @@ internal sealed class TestNetwork : IDisposable
         }
     }
 
-    /// <summary>Nothing from one node reaches the other; the other direction works.</summary>
+    /// <summary>Drops all packets from one node to another, but not in the opposite direction.</summary>
     internal void CutOneWay(int from, int to) => Nft(to, $"add rule inet faults {Chain} ip saddr {AddressOf(from)} drop");
 
     internal void CutBetween(IReadOnlyList<int> these, IReadOnlyList<int> those)
@@ -69,10 +70,10 @@ internal sealed class TestNetwork : IDisposable
         }
     }
 
-    /// <summary>A node loses all others; clients still reach it.</summary>
+    /// <summary>Cuts a node off from all other nodes. Clients can still reach it.</summary>
     internal void Isolate(int node) => CutBetween([node], [.. Enumerable.Range(0, _nodes).Where(other => other != node)]);
 
-    /// <summary>Every node loses some of what the others send.</summary>
+    /// <summary>Drops a random percentage of all packets between nodes.</summary>
     internal void DropSome(int percent)
     {
         for (int node = 0; node < _nodes; node++)
@@ -104,8 +105,10 @@ internal sealed class TestNetwork : IDisposable
 
     private static void RemoveLeftovers()
     {
-        IEnumerable<string> ofNamespaces = Namespaces().Select(static name => name.Split('-')).Where(static parts => parts.Length == 3).Select(static parts => parts[1]);
-        IEnumerable<string> ofLinks = Links().Where(static name => name.StartsWith("tv", StringComparison.Ordinal)).Select(static name => name[2..].Split('-')[0]);
+        IEnumerable<string> ofNamespaces = Namespaces().Select(static name => name.Split('-'))
+            .Where(static parts => parts.Length == 3).Select(static parts => parts[1]);
+        IEnumerable<string> ofLinks = Links().Where(static name => name.StartsWith("tv", StringComparison.Ordinal))
+            .Select(static name => name[2..].Split('-')[0]);
         int[] makers = [.. ofNamespaces.Concat(ofLinks)
             .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int maker) ? maker : 0).Where(static maker => maker > 0).Distinct()];
         foreach (int maker in makers)
@@ -119,7 +122,8 @@ internal sealed class TestNetwork : IDisposable
     {
         string own = string.Create(CultureInfo.InvariantCulture, $"{Prefix}-{maker}-");
 
-        // A connection that is still closing keeps its namespace, and the namespace its links: those are taken out themselves.
+        // Delete the links explicitly, because a connection that is still closing keeps its namespace and the
+        // namespace's links alive.
         string links = string.Create(CultureInfo.InvariantCulture, $"tv{maker}-");
         foreach (string name in Links().Where(name => name.StartsWith(links, StringComparison.Ordinal)))
             Tool.Run("ip", "link", "del", name);
@@ -131,7 +135,8 @@ internal sealed class TestNetwork : IDisposable
     private static string[] Links() => [.. Directory.EnumerateFileSystemEntries("/sys/class/net").Select(static path => Path.GetFileName(path))];
 
     private static IEnumerable<string> Namespaces() =>
-        Tool.Run("ip", "netns", "list").Output.Split('\n').Select(static line => line.Split(' ')[0]).Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).ToArray();
+        Tool.Run("ip", "netns", "list").Output.Split('\n').Select(static line => line.Split(' ')[0])
+            .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).ToArray();
 
     private static void Ip(string arguments) => Tool.Run("ip", arguments.Split(' ')).ShouldSucceed();
 

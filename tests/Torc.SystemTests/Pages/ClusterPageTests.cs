@@ -3,12 +3,15 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Pages;
 
-/// <summary>What the pages for operators show of a cluster.</summary>
+/// <summary>
+/// Verifies the cluster examples in <c>docs/operations</c>. <see cref="PageTerminal.Take"/> runs a command from a page,
+/// and compares its output with the page.
+/// </summary>
 public sealed class ClusterPageTests
 {
     private const int Keys = 1_000;
 
-    /// <summary>In the table of nodes the process and the epoch.</summary>
+    /// <summary>Matches the process ID and epoch columns of the node table, which vary between runs.</summary>
     private const string Processes = @"(?<=:83\d\d +)\d+ +\d+";
 
     [SystemFact]

@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Pages;
 
-/// <summary>What the pages for operators show of one node.</summary>
+/// <summary>
+/// Verifies the single-node examples in <c>docs/operations</c>. <see cref="PageTerminal.Take"/> runs a command from a
+/// page, and compares its output with the page.
+/// </summary>
 public sealed class NodePageTests
 {
     [SystemFact]
@@ -59,7 +62,8 @@ public sealed class NodePageTests
 
         terminal.Take("encryption.md", "torc cli info");
         terminal.Take("tls.md", "torc certificates");
-        string files = $"tls-cert-file {certificates}/node-db1.example.org.crt tls-key-file {certificates}/node-db1.example.org.key tls-ca-cert-file {certificates}/ca.crt";
+        string files = $"tls-cert-file {certificates}/node-db1.example.org.crt "
+            + $"tls-key-file {certificates}/node-db1.example.org.key tls-ca-cert-file {certificates}/ca.crt";
         terminal.Run($"torc cli config set {files} tls-mode required");
         terminal.Take("tls.md", "torc status", until: "required");
         terminal.Take("tls.md", "torc cli", ExitCode.NoConnection);

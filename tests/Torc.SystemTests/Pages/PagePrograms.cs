@@ -7,8 +7,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Pages;
 
 /// <summary>
-/// <c>torc</c> and <c>redis-cli</c> for the commands of a page. A command that names no node goes to the one in <c>PAGE_PORT</c>, never to the default port,
-/// where a stranger may listen. Replies are readable, as on a terminal, unless <c>PAGE_PIPED</c> is set.
+/// Writes wrapper scripts for <c>torc</c> and <c>redis-cli</c>, for running the commands in the manual. A command
+/// without an address goes to <c>PAGE_PORT</c> instead of the default port, where an unrelated server may be listening.
+/// Replies are formatted as on a terminal, unless <c>PAGE_PIPED</c> is set.
 /// </summary>
 internal static class PagePrograms
 {
@@ -32,7 +33,10 @@ internal static class PagePrograms
             """);
     }
 
-    /// <summary>Subcommands come before their command.</summary>
+    /// <summary>
+    /// Generates the shell <c>case</c> branches that add <c>--node</c>. Subcommands precede their parent, so that the
+    /// longest match wins.
+    /// </summary>
     private static IEnumerable<string> Cases(Command command, string words, string? inherited = null)
     {
         Option? own = command.Options.FirstOrDefault(static option => option.Name == "--node");

@@ -6,9 +6,11 @@ using Torc.Tests.Pages;
 namespace Torc.SystemTests.Pages;
 
 /// <summary>
-/// The terminal of somebody who follows a page of <c>docs/operations</c>: it gives the page's commands to a shell, and holds their output against the page,
-/// apart from what is <see cref="Varying"/>. With TORC_REWRITE_GOLDEN=1 it writes the output into the page instead.
-/// On a page node i has the ports 6379 + i, 7379 + i, 8379 + i and 16379 + i, and its data in <c>/home/me/torc-data/node-i</c>.
+/// Runs the commands from a page of <c>docs/operations</c> in a shell, and compares their output with the page,
+/// ignoring the parts that <see cref="Varying"/> masks. With TORC_REWRITE_GOLDEN=1, it writes the output into the page
+/// instead.
+/// In the pages, node i has the ports 6379 + i, 7379 + i, 8379 + i and 16379 + i, and its data is in
+/// <c>/home/me/torc-data/node-i</c>.
 /// </summary>
 internal sealed class PageTerminal : IDisposable
 {
@@ -17,7 +19,7 @@ internal sealed class PageTerminal : IDisposable
     private readonly Dictionary<string, string> _realOf = [];
     private readonly List<TorcProcess> _started = [];
 
-    /// <param name="nodes">Commands go to the first, unless they name another.</param>
+    /// <param name="nodes">The nodes that the page refers to. Commands go to the first node by default.</param>
     internal PageTerminal(params IEnumerable<TorcNode> nodes)
     {
         Folder = Directory.CreateDirectory(_root.Sub("home")).FullName;
@@ -28,19 +30,20 @@ internal sealed class PageTerminal : IDisposable
             Add(node);
     }
 
-    /// <summary>Where commands run.</summary>
+    /// <summary>The working directory of the commands.</summary>
     internal string Folder { get; }
 
-    /// <summary>The port for Redis clients of the node that commands go to.</summary>
+    /// <summary>The Redis port of the node that commands go to by default.</summary>
     internal int Port { get; set; }
 
     /// <summary>A pattern for progress lines that only a slow run prints, and that pages therefore omit.</summary>
     internal string? ProgressLines { get; init; }
 
-    /// <summary>What is exported in this terminal.</summary>
+    /// <summary>The environment variables for the commands.</summary>
     internal Dictionary<string, string> Variables { get; } = [];
 
-    /// <param name="number">Which node it is on the page; null: its own.</param>
+    /// <summary>Maps the ports and data directory that the page shows for a node to the real ones.</summary>
+    /// <param name="number">The node's number in the page, or null to use its ID.</param>
     internal void Add(TorcNode node, int? number = null)
     {
         foreach ((int shown, int real) in new[] { (6379, node.Port), (7379, node.PeerPort), (8379, node.HttpPort), (16379, node.ClusterPort) })
@@ -48,14 +51,16 @@ internal sealed class PageTerminal : IDisposable
         Alias($"{Home}/torc-data/node-{number ?? node.Id}", node.Directory);
     }
 
-    /// <summary>A node that a command starts gets the ports of this one.</summary>
+    /// <summary>Sets environment variables so that a node started by a command uses this node's ports.</summary>
     internal void ExportPortsOf(TorcNode node)
     {
         foreach ((string name, string value) in node.PortVariables)
             Variables[name] = value;
     }
 
-    /// <summary>So many nodes of <c>torc dev</c> get free ports. Returns the first one's for Redis clients.</summary>
+    /// <summary>
+    /// Assigns free ports to the given number of <c>torc dev</c> nodes. Returns the first node's Redis port.
+    /// </summary>
     internal int ExportDevPorts(int nodes)
     {
         foreach ((string name, int shown) in new[] { ("PORT", 6379), ("PEER_PORT", 7379), ("HTTP_PORT", 8379), ("CLUSTER_PORT", 16379), ("SQL_PORT", 5433) })
@@ -68,14 +73,21 @@ internal sealed class PageTerminal : IDisposable
         return int.Parse(Variables["TORC_PORT"]);
     }
 
-    /// <summary>A port, a path or another word of pages stands for one of this run, in commands and in output. Of two for the same, output gets the later one.</summary>
+    /// <summary>
+    /// Maps a port, path or other word in the page to its real value, for both commands and output. If two words map to
+    /// the same value, output uses the later word.
+    /// </summary>
     internal void Alias(string shown, string real) => _realOf[shown] = real;
 
-    /// <summary>Runs a command of a page to its end. Returns the output as it was written.</summary>
+    /// <summary>
+    /// Runs a command from a page, and checks its output against the page. Returns the unmodified output.
+    /// </summary>
     /// <param name="place"><c>page.md</c> or <c>page.md#section</c>.</param>
-    /// <param name="command">Its beginning.</param>
-    /// <param name="until">A pattern: the command is repeated until its output has it, and is what the page shows.</param>
-    /// <param name="varies">A pattern for what else differs from run to run.</param>
+    /// <param name="command">The beginning of the command, which identifies it in the page.</param>
+    /// <param name="until">
+    /// If set, the command is retried until its output matches both this pattern and the page.
+    /// </param>
+    /// <param name="varies">A pattern for additional text that varies between runs.</param>
     internal string Take(string place, string command, int exitCode = 0, string? until = null, string? varies = null)
     {
         string line = new OperatorPage(Checkout.Root, place).Find(place, command).Command, output = "";
@@ -90,7 +102,10 @@ internal sealed class PageTerminal : IDisposable
         return output;
     }
 
-    /// <summary>Starts a command that goes on, and takes its output up to the line that has the pattern <paramref name="until"/>. It ends with the terminal.</summary>
+    /// <summary>
+    /// Starts a long-running command, and checks its output up to the line that matches <paramref name="until"/>. The
+    /// process is stopped when the terminal is disposed.
+    /// </summary>
     internal TorcProcess Start(string place, string command, string until, string? varies = null)
     {
         TorcProcess process = Shell("exec " + new OperatorPage(Checkout.Root, place).Find(place, command).Command);
@@ -101,14 +116,14 @@ internal sealed class PageTerminal : IDisposable
         return process;
     }
 
-    /// <summary>Takes the first line of a log that has the pattern <paramref name="line"/>, once there is one.</summary>
+    /// <summary>Waits for a log line that matches <paramref name="line"/>, and checks it against the page.</summary>
     internal void TakeLog(string place, Func<string> log, string line, string? varies = null)
     {
         Wait.UntilHolds(() => log().ShouldMatch(line));
         Hold(place, "", Regex.Match(log(), $".*(?:{line}).*").Value, varies);
     }
 
-    /// <summary>Runs a line that no page shows.</summary>
+    /// <summary>Runs a command line without comparing its output with a page.</summary>
     internal string Run(string line, int exitCode = 0)
     {
         using TorcProcess process = Shell(line);
@@ -131,7 +146,8 @@ internal sealed class PageTerminal : IDisposable
 
     private TorcProcess Shell(string line) => TorcProcess.StartOther("env", Folder,
     [
-        $"PATH={_root.Sub("bin")}:{Tool.SearchPath}", $"PAGE_PORT={Port}", $"PAGE_PIPED={(Regex.IsMatch(line, " [|>] ") ? "1" : "")}", "no_proxy=*", "TERM=dumb", "KUBECONFIG=/dev/null",
+        $"PATH={_root.Sub("bin")}:{Tool.SearchPath}", $"PAGE_PORT={Port}",
+        $"PAGE_PIPED={(Regex.IsMatch(line, " [|>] ") ? "1" : "")}", "no_proxy=*", "TERM=dumb", "KUBECONFIG=/dev/null",
         .. Variables.Select(static pair => $"{pair.Key}={pair.Value}"),
         "bash", "-o", "pipefail", "-c", "exec 2>&1; " + Translate(line, _realOf, keepsColumns: false),
     ]);
@@ -140,17 +156,22 @@ internal sealed class PageTerminal : IDisposable
     {
         var page = new OperatorPage(Checkout.Root, place);
         Shown shown = page.Find(place, command);
-        Dictionary<string, string> shownOf = _realOf.Reverse().DistinctBy(static pair => pair.Value).ToDictionary(static pair => pair.Value, static pair => pair.Key);
+        Dictionary<string, string> shownOf = _realOf.Reverse().DistinctBy(static pair => pair.Value)
+            .ToDictionary(static pair => pair.Value, static pair => pair.Key);
         shownOf[$"dotnet {TorcProcess.Executable}"] = "torc";
         string[] lines = [.. Regex.Matches(Translate(output, shownOf, keepsColumns: true), @"(?m)^.*\S").Select(static line => line.Value)];
         lines = [.. lines.Where(line => ProgressLines is null || !Regex.IsMatch(line, ProgressLines))];
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             page.Rewrite(shown, lines);
         else
-            Varying.Mask(lines, varies).ShouldBe(Varying.Mask(page.Lines[shown.Start..shown.End], varies), $"{place}: '{shown.Command}' says something else now. TORC_REWRITE_GOLDEN=1 writes it into the page:\n{output}");
+            Varying.Mask(lines, varies).ShouldBe(Varying.Mask(page.Lines[shown.Start..shown.End], varies),
+                $"{place}: the output of '{shown.Command}' has changed. "
+                + $"TORC_REWRITE_GOLDEN=1 writes it into the page:\n{output}");
     }
 
-    /// <summary>Replaces whole words. In a table a shorter one is filled up, so that the next column stays where it is.</summary>
+    /// <summary>
+    /// Replaces whole words. In a table, a shorter replacement is padded to keep the columns aligned.
+    /// </summary>
     private static string Translate(string text, Dictionary<string, string> words, bool keepsColumns) => Regex.Replace(
         text,
         $@"(?<![\w.])(?:{string.Join('|', words.Keys.OrderByDescending(static word => word.Length).Select(Regex.Escape))})(?!\w)(?=(  )?)",

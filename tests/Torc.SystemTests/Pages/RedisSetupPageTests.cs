@@ -3,7 +3,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Pages;
 
-/// <summary>The pages about reusing a Redis setup: its configuration file and its Sentinel clients.</summary>
+/// <summary>
+/// Verifies the manual's examples of reusing a Redis configuration file and Sentinel clients.
+/// <see cref="PageTerminal.Take"/> runs a command from a page, and compares its output with the page.
+/// </summary>
 public sealed class RedisSetupPageTests
 {
     [SystemFact]

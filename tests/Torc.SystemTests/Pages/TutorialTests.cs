@@ -15,7 +15,9 @@ public sealed class TutorialTests
     /// <summary>Relative to <c>docs/operations</c>, where <see cref="OperatorPage"/> looks for pages.</summary>
     private const string Page = "../start/tutorial.md";
 
-    /// <summary>The process and epoch in the table of nodes, and a TTL of about 30 minutes.</summary>
+    /// <summary>
+    /// Matches the output that varies: the process ID and epoch in the node table, and a TTL of about 30 minutes.
+    /// </summary>
     private const string Varies = @"(?<=:83\d\d +)\d+ +\d+|(?<=\(integer\) 1)[78]\d\d";
 
     [SystemFact]

@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Policies;
 
-/// <summary>An active-active database as its operator sees it: the command line, the metric and a backup.</summary>
+/// <summary>
+/// Tests how conflicts in an active-active database appear in <c>torc conflicts</c>, in the metrics and after a
+/// restore.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Operations)]
 public sealed class ConflictReportTests
 {

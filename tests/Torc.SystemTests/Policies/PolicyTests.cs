@@ -7,7 +7,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Policies;
 
-/// <summary>Keyspaces with policies as their users meet them: the command line, the recipes, a crowd, a node that dies, a backup.</summary>
+/// <summary>
+/// Tests the linearizable and siblings conflict policies end to end: the command line, the documented recipes,
+/// contention, a node failure and a restore.
+/// </summary>
 public sealed class PolicyTests(ITestOutputHelper output)
 {
     private const int Clients = 50, Increments = 10_000;
@@ -38,7 +41,8 @@ public sealed class PolicyTests(ITestOutputHelper output)
         client.Text("GET", "counter").ShouldBe($"{Increments + Clients}");
     }
 
-    private static ToolResult Keyspace(TorcNode node, params string[] words) => Tool.Run("dotnet", [TorcProcess.Executable, "keyspace", .. words, $"--at=127.0.0.1:{node.Port}"]);
+    private static ToolResult Keyspace(TorcNode node, params string[] words) =>
+        Tool.Run("dotnet", [TorcProcess.Executable, "keyspace", .. words, $"--at=127.0.0.1:{node.Port}"]);
 
     private static RespClient Connect(TorcNode node, string keyspace)
     {
@@ -56,15 +60,21 @@ public sealed class PolicyTests(ITestOutputHelper output)
         client.Text("TORC.CLUSTER", "POLICY", "1").ShouldBe("linearizable");
         RespValue cart = client.Call("TORC.GET", "cart");
         cart.Items[1].Items.Select(static value => value.Text).ShouldBe(["milk", "eggs"]);
-        (client.Text("GET", "cart"), client.Text("TORC.PUT", "cart", "both", "CONTEXT", cart.Items[3].Text), client.Text("GET", "single")).ShouldBe(("eggs", "1", "tea"));
+        (client.Text("GET", "cart"), client.Text("TORC.PUT", "cart", "both", "CONTEXT", cart.Items[3].Text),
+            client.Text("GET", "single")).ShouldBe(("eggs", "1", "tea"));
     }
 
-    /// <summary>All count until the number is reached. Nobody is to starve, at whichever node.</summary>
+    /// <summary>
+    /// All clients increment one counter until it reaches the target. No client may starve, whichever node it uses.
+    /// </summary>
     private void CountInCrowd(TorcCluster cluster)
     {
         using var start = new Barrier(Clients);
-        int[] turns = [.. Enumerable.Range(0, Clients).Select(number => Task.Factory.StartNew(() => Count(cluster[number % 3], start), TaskCreationOptions.LongRunning)).ToArray().Select(static task => task.Result)];
-        Figures.Report(output, $"{Clients} clients on one register: each had {turns.Min()} to {turns.Max()} turns");
+        int[] turns = [.. Enumerable.Range(0, Clients)
+            .Select(number => Task.Factory.StartNew(
+            () => Count(cluster[number % 3], start), TaskCreationOptions.LongRunning))
+            .ToArray().Select(static task => task.Result)];
+        Figures.Report(output, $"{Clients} clients on one key: each made {turns.Min()} to {turns.Max()} increments");
         turns.Sum().ShouldBe(Increments);
         turns.Min().ShouldBeGreaterThan(Increments / Clients / 10);
     }

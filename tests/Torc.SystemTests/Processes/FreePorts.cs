@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace Torc.SystemTests.Processes;
 
 /// <summary>
-/// Free loopback ports. They lie below the range that the system takes for outgoing connections, so that a node that
-/// was killed finds its ports free when it comes back. Where others test on the same machine, TORC_TEST_PORTS=21000-21099 says which to take.
+/// Allocates free loopback ports. They are below the ephemeral port range, so that a killed node's ports are still free
+/// when it restarts. On a shared machine, choose the range with, for example, TORC_TEST_PORTS=21000-21099.
 /// </summary>
 internal static class FreePorts
 {
@@ -15,7 +15,7 @@ internal static class FreePorts
     private static readonly Lock Gate = new();
     private static int _next = Random.Shared.Next(First, Last);
 
-    /// <summary>The first of <paramref name="count"/> free ports in a row.</summary>
+    /// <summary>Returns the first of <paramref name="count"/> consecutive free ports.</summary>
     internal static int Take(int count = 1)
     {
         lock (Gate)

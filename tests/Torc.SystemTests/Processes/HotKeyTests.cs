@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>A counter that the clients of three real nodes read and change at once.</summary>
+/// <summary>Tests a counter that the clients of three real nodes read and increment concurrently.</summary>
 public sealed class HotKeyTests
 {
     private const int Pairs = 50;

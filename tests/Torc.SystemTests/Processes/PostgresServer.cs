@@ -3,7 +3,10 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>Debian's PostgreSQL on loopback: what Torc's SQL is compared with. It refuses to run as root, so then it runs as nobody.</summary>
+/// <summary>
+/// Runs Debian's PostgreSQL on loopback, as the reference for Torc's SQL. PostgreSQL refuses to run as root, so under
+/// root it is started as the user <c>nobody</c>.
+/// </summary>
 internal sealed class PostgresServer : IDisposable
 {
     internal const string User = "twin";
@@ -18,9 +21,14 @@ internal sealed class PostgresServer : IDisposable
         string[] asUser = Environment.IsPrivilegedProcess ? ["--reuid=65534", "--regid=65534", "--clear-groups"] : [];
         if (Environment.IsPrivilegedProcess)
             Tool.Run("chown", "65534:65534", _directory.Path).ShouldSucceed();
-        Tool.Run("setpriv", [.. asUser, Tool.Find($"{folder}/initdb"), "-D", _directory.Path, "-U", User, "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]).ShouldSucceed();
+        Tool.Run("setpriv", [.. asUser, Tool.Find($"{folder}/initdb"), "-D", _directory.Path, "-U", User,
+            "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]).ShouldSucceed();
         string[] settings = ["--listen_addresses=127.0.0.1", "--unix_socket_directories=", "--fsync=off", "--timezone=UTC", "--jit=off"];
-        _process = Process.Start(new ProcessStartInfo(Tool.Find("setpriv"), [.. asUser, $"{folder}/postgres", "-D", _directory.Path, "-p", $"{Port}", .. settings]) { RedirectStandardError = true })!;
+        _process = Process.Start(new ProcessStartInfo(
+            Tool.Find("setpriv"), [.. asUser, $"{folder}/postgres", "-D", _directory.Path, "-p", $"{Port}", .. settings])
+        {
+            RedirectStandardError = true
+        })!;
         _ = _process.StandardError.ReadToEndAsync();
         Wait.Until("PostgreSQL to take connections", () => Tool.Run($"{folder}/pg_isready", "-h", "127.0.0.1", "-p", $"{Port}").ExitCode == 0);
     }

@@ -5,10 +5,13 @@ namespace Torc.SystemTests.Processes;
 /// <summary>Threads of a process, from /proc.</summary>
 internal static class ProcessThreads
 {
-    /// <summary>Place of the scheduling policy among the fields of <c>stat</c> that follow the thread's name (proc_pid_stat(5), field 41).</summary>
+    /// <summary>
+    /// The index of the scheduling policy among the <c>stat</c> fields after the thread's name (field 41 in
+    /// proc_pid_stat(5)).
+    /// </summary>
     private const int PolicyField = 38;
 
-    /// <summary>Linux's number of the scheduling policy of each thread that has this name.</summary>
+    /// <summary>Returns the scheduling policy (a SCHED_* number) of each thread with this name.</summary>
     internal static IEnumerable<int> PoliciesOf(int processId, string name) =>
         from thread in Directory.GetDirectories($"/proc/{processId}/task")
         let stat = File.ReadAllText(Path.Combine(thread, "stat"))

@@ -4,12 +4,12 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>A Redis Cluster of three masters with a replica each: what Torc is compared with as a cluster.</summary>
+/// <summary>A real Redis Cluster of three masters with one replica each, used as a reference for Torc.</summary>
 internal sealed class RedisCluster : IDisposable
 {
     private const int Masters = 3;
 
-    // First slot, last slot, master, replica.
+    // The length of a CLUSTER SLOTS entry that has a replica: first slot, last slot, master and replica.
     private const int FieldsOfReplicated = 4;
 
     // Long enough for a busy machine, and short enough that a test can wait for a replica to take over.
@@ -27,8 +27,10 @@ internal sealed class RedisCluster : IDisposable
             for (int node = 0; node < 2 * Masters; node++)
                 StartNode();
             Manage("create", [.. Addresses, "--cluster-replicas", "1", "--cluster-yes"]);
-            // A replica is listed as soon as it has data of its master, and some clients take a cluster without replicas for another kind.
-            WaitUntilAllKnow("the replicas", static client => client.Call("CLUSTER", "SLOTS").Items.Count(static slots => slots.Items.Count == FieldsOfReplicated) == Masters);
+            // Wait for the replicas, because they are listed only after they have received data, and some clients treat
+            // a cluster without replicas differently.
+            WaitUntilAllKnow("the replicas", static client => client.Call("CLUSTER", "SLOTS").Items
+                .Count(static slots => slots.Items.Count == FieldsOfReplicated) == Masters);
         }
         catch
         {
@@ -41,7 +43,7 @@ internal sealed class RedisCluster : IDisposable
 
     private IEnumerable<string> Addresses => Ports.Select(AddressOf);
 
-    /// <summary>Takes a fourth master in and gives it its share of the slots.</summary>
+    /// <summary>Adds a fourth master, and rebalances the slots.</summary>
     internal RedisServer Join()
     {
         string member = AddressOf(_nodes[0].Port);
@@ -52,7 +54,7 @@ internal sealed class RedisCluster : IDisposable
         return joiner;
     }
 
-    /// <summary>kill -9 of a master; its replica takes over by itself.</summary>
+    /// <summary>Kills (SIGKILL) a master. Its replica takes over automatically.</summary>
     internal void KillMaster() => _nodes[1].Kill();
 
     public void Dispose()
@@ -77,8 +79,9 @@ internal sealed class RedisCluster : IDisposable
         return node;
     }
 
-    /// <summary>Each node learns what the others know by gossip.</summary>
-    private void WaitUntilAllKnow(string what, Func<RespClient, bool> isKnown) => Wait.Until($"every node of a Redis Cluster to know {what}", () => _nodes.TrueForAll(node =>
+    /// <summary>Waits until gossip has spread a change to every node.</summary>
+    private void WaitUntilAllKnow(string what, Func<RespClient, bool> isKnown) => Wait.Until(
+        $"every node of a Redis Cluster to know {what}", () => _nodes.TrueForAll(node =>
     {
         using RespClient client = node.Connect();
         return isKnown(client) && client.Text("CLUSTER", "INFO")!.Contains("cluster_state:ok", StringComparison.Ordinal);

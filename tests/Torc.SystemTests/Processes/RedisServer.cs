@@ -4,7 +4,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>A Redis or Valkey server on loopback, with everything in memory: what Torc's replies are compared with.</summary>
+/// <summary>A Redis or Valkey server on loopback without persistence, used as a reference for Torc's replies.</summary>
 internal sealed class RedisServer : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -32,7 +32,7 @@ internal sealed class RedisServer : IDisposable
 
     internal int Port { get; } = FreePorts.Take();
 
-    /// <summary>A connection, as soon as the server takes one.</summary>
+    /// <summary>Connects, retrying until the server accepts connections.</summary>
     internal RespClient Connect()
     {
         RespClient? client = null;

@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Processes;
 /// kept in <c>~/.cache/torc-releases</c>, which all checkouts share.
 /// </summary>
 /// <param name="Commit">The released commit.</param>
-/// <param name="Level">The newest cluster level that it knows.</param>
+/// <param name="Level">The highest cluster level (feature version) that the release supports.</param>
 /// <param name="HasClusterPort">Whether it has the <c>cluster-port</c> setting.</param>
 internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPort)
 {
@@ -43,7 +43,9 @@ internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPo
         return Path.Combine(folder, "torc.dll");
     }
 
-    /// <summary>The folder gets its name only when it is complete, so an interrupted build is never used.</summary>
+    /// <summary>
+    /// Builds the release. The folder is renamed into place when complete, so an interrupted build is never used.
+    /// </summary>
     private void Build(string folder)
     {
         ToolResult found = Tool.Run("git", "-C", Checkout.Root, "cat-file", "-e", $"{Commit}^{{commit}}");

@@ -1,8 +1,8 @@
 namespace Torc.SystemTests.Processes;
 
 /// <summary>
-/// One cluster of three for all tests that leave every node up. It starts with the first test that asks for it, so
-/// that skipped tests start nothing.
+/// A three-node cluster that is shared by the tests that stop no nodes. It starts on first use, so that skipped tests
+/// start nothing.
 /// </summary>
 public sealed class SharedCluster : IDisposable
 {

@@ -4,7 +4,10 @@ using Torc.SystemTests.Networks;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>A cluster of real processes on loopback, with data directories that are gone with it.</summary>
+/// <summary>
+/// A cluster of real processes, on loopback by default. Disposing it kills the nodes and deletes their data
+/// directories.
+/// </summary>
 internal sealed class TorcCluster : IDisposable
 {
     internal const int PortsPerNode = 4;
@@ -34,24 +37,32 @@ internal sealed class TorcCluster : IDisposable
 
     internal string HostsAndPorts => string.Join(' ', Nodes.Select(static node => $"127.0.0.1:{node.Port}"));
 
-    /// <summary>Nodes with their addresses and directories; none is started.</summary>
+    /// <summary>Assigns the nodes' addresses and directories, without starting them.</summary>
     internal static TorcCluster Prepare(int count, params string[] options) => new(count, static _ => [], options);
 
-    /// <summary>The same with some options that differ from node to node.</summary>
+    /// <summary>Prepares a cluster with additional per-node options, without starting it.</summary>
     internal static TorcCluster Prepare(int count, Func<int, string[]> optionsOfNode, params string[] options) =>
         new(count, optionsOfNode, options);
 
-    /// <summary>Starts the nodes with the same options and waits until each takes commands.</summary>
+    /// <summary>Starts the nodes with the same options, and waits until all are ready.</summary>
     internal static TorcCluster Start(int count, params string[] options) => Started(Prepare(count, options));
 
-    /// <summary>The same with some options that differ from node to node.</summary>
-    internal static TorcCluster Start(int count, Func<int, string[]> optionsOfNode, params string[] options) => Started(new TorcCluster(count, optionsOfNode, options));
+    /// <summary>Starts the nodes with additional per-node options, and waits until all are ready.</summary>
+    internal static TorcCluster Start(int count, Func<int, string[]> optionsOfNode, params string[] options) =>
+        Started(new TorcCluster(count, optionsOfNode, options));
 
-    /// <summary>Nodes i of data centre i mod their number, with three copies of each key in each.</summary>
-    internal static TorcCluster StartDataCentres(int dataCentres, int count, params string[] options) => StartDataCentres(dataCentres, count, inNetwork: false, options);
+    /// <summary>
+    /// Starts nodes that are assigned to the data centers in round-robin order, with three replicas per data center.
+    /// </summary>
+    internal static TorcCluster StartDataCentres(int dataCentres, int count, params string[] options) =>
+        StartDataCentres(dataCentres, count, inNetwork: false, options);
 
-    /// <summary>The same, each node on a host of the <see cref="TestNetwork"/>.</summary>
-    internal static TorcCluster StartInNetwork(int count, int dataCentres, params string[] options) => StartDataCentres(dataCentres, count, inNetwork: true, options);
+    /// <summary>
+    /// Starts a cluster with three replicas per data center, and each node in its own <see cref="TestNetwork"/>
+    /// namespace.
+    /// </summary>
+    internal static TorcCluster StartInNetwork(int count, int dataCentres, params string[] options) =>
+        StartDataCentres(dataCentres, count, inNetwork: true, options);
 
     private static TorcCluster StartDataCentres(int dataCentres, int count, bool inNetwork, string[] options) => Started(new TorcCluster(
         count,
@@ -87,15 +98,17 @@ internal sealed class TorcCluster : IDisposable
             node.WaitUntilReady();
     }
 
-    /// <summary>One more node, whose seeds are this cluster's nodes; it is not started.</summary>
+    /// <summary>Creates, but does not start, an additional node whose seeds are this cluster's nodes.</summary>
     internal TorcNode AddJoiner(params string[] options)
     {
         int port = FreePorts.Take(PortsPerNode);
         string seeds = string.Join(',', Nodes.Select(static node => $"127.0.0.1:{node.PeerPort}"));
-        return new TorcNode(Nodes.Length, port, _root.Sub(string.Create(CultureInfo.InvariantCulture, $"joiner-{port}")), [$"--seeds={seeds}", SegmentBytes, .. options]);
+        return new TorcNode(
+            Nodes.Length, port, _root.Sub(string.Create(CultureInfo.InvariantCulture, $"joiner-{port}")),
+            [$"--seeds={seeds}", SegmentBytes, .. options]);
     }
 
-    /// <summary>kill -9 of every node, each before the first is known to be gone.</summary>
+    /// <summary>Kills (SIGKILL) all nodes in parallel, so that none has time to react to the others' failure.</summary>
     internal void KillAll() => Parallel.ForEach(Nodes, static node => node.Kill());
 
     public void Dispose()

@@ -23,19 +23,19 @@ internal sealed class TorcNode : IDisposable
 
     internal int Id { get; }
 
-    /// <summary>Where its ports are.</summary>
+    /// <summary>The address on which the node listens.</summary>
     internal string Host { get; init; } = "127.0.0.1";
 
-    /// <summary>The network namespace that its process runs in; null: this one's.</summary>
+    /// <summary>The network namespace in which the node runs, or null for the test's own namespace.</summary>
     internal string? NetworkNamespace { get; init; }
 
-    /// <summary>File descriptors that its next process may have; 0: as many as this one.</summary>
+    /// <summary>The file descriptor limit for the next start, or 0 to inherit the test's limit.</summary>
     internal int OpenFilesMax { get; set; }
 
-    /// <summary>Environment variables for its next process, as NAME=VALUE.</summary>
+    /// <summary>Environment variables for the next start, as NAME=VALUE.</summary>
     internal string[] Variables { get; set; } = [];
 
-    /// <summary>What its next process runs instead of this version.</summary>
+    /// <summary>The older release to run at the next start, or null for the current build.</summary>
     internal ReleasedBuild? Released { get; set; }
 
     /// <summary>The port for Redis clients.</summary>
@@ -54,15 +54,15 @@ internal sealed class TorcNode : IDisposable
 
     internal TorcProcess Process => _process ?? throw new InvalidOperationException($"node {Id} was not started");
 
-    /// <summary>Everything after <c>serve</c> on its command line.</summary>
+    /// <summary>The command-line arguments after <c>serve</c>.</summary>
     internal IEnumerable<string> Arguments =>
         [$"--port={Port}", $"--peer-port={PeerPort}", $"--http-port={HttpPort}", .. ClusterPortOption, $"--data={Directory}", .. _arguments];
 
-    /// <summary>Its ports, for a process that is started in another way.</summary>
+    /// <summary>The node's ports as environment variables, for a process that this class does not start.</summary>
     internal Dictionary<string, string> PortVariables =>
         new() { ["TORC_PORT"] = $"{Port}", ["TORC_PEER_PORT"] = $"{PeerPort}", ["TORC_HTTP_PORT"] = $"{HttpPort}", ["TORC_CLUSTER_PORT"] = $"{ClusterPort}" };
 
-    /// <summary>The cluster level that it runs at.</summary>
+    /// <summary>The cluster level (feature version) that the node reports.</summary>
     internal int Level
     {
         get
@@ -89,14 +89,14 @@ internal sealed class TorcNode : IDisposable
         WaitUntilReady();
     }
 
-    /// <summary>Starts without an option that it had.</summary>
+    /// <summary>Removes an option, starts the node, and waits until it is ready.</summary>
     internal void RestartWithout(string without)
     {
         _arguments = [.. _arguments.Where(argument => argument != without)];
         Restart();
     }
 
-    /// <summary>Starts with an option more.</summary>
+    /// <summary>Adds an option, starts the node, and waits until it is ready.</summary>
     internal void RestartWith(string with)
     {
         _arguments = [.. _arguments, with];
@@ -111,7 +111,10 @@ internal sealed class TorcNode : IDisposable
 
     internal void StopCleanly() => Process.Stop().ShouldBe(0, $"node {Id} did not stop cleanly:{Environment.NewLine}{Process.Errors}");
 
-    /// <summary>One that was killed catches up first, perhaps under load and with what other nodes leave of the processors.</summary>
+    /// <summary>
+    /// Waits for <c>/readyz</c>. The timeout is long, because a killed node must catch up first, possibly under load
+    /// and on a busy machine.
+    /// </summary>
     internal void WaitUntilReady()
     {
         Wait.Until($"node {Id} to be ready", () => Process.HasExited || TryGet("/readyz") is (HttpStatusCode.OK, _), ReadyPatience, () => Process.Errors);
@@ -120,14 +123,14 @@ internal sealed class TorcNode : IDisposable
 
     internal RespClient Connect() => new(Port, Host);
 
-    /// <summary>What its HTTP door answers.</summary>
+    /// <summary>Sends an HTTP GET to the node and returns the body. Throws unless the status is 200.</summary>
     internal string Get(string path) => TryGet(path) is (HttpStatusCode.OK, string text)
         ? text
         : throw new IOException($"GET {path} of node {Id} failed");
 
     public void Dispose() => _process?.Dispose();
 
-    /// <summary>The answer's code and text; null when there was none.</summary>
+    /// <summary>Sends an HTTP GET, and returns the status and body, or null if there was no response.</summary>
     internal (HttpStatusCode, string)? TryGet(string path)
     {
         try

@@ -6,14 +6,14 @@ using Torc.SystemTests.Harness;
 namespace Torc.SystemTests.Processes;
 
 /// <summary>
-/// One process of the built executable. Its output is kept; it is killed when this is disposed, and a node ends by
-/// itself when the test process dies, because then its standard input ends.
+/// A child process, usually torc, whose output is captured. It is killed on disposal. A node also exits when the test
+/// process dies, because its standard input closes.
 /// </summary>
 internal sealed class TorcProcess : IDisposable
 {
     private const int OutputCharactersMax = 4 << 20;
     private const string OwnVariables = "TORC_";
-    /// <summary>What <c>dotnet</c> runs.</summary>
+    /// <summary>The path of <c>torc.dll</c>, to be run with <c>dotnet</c>.</summary>
     internal static readonly string Executable = Path.Combine(AppContext.BaseDirectory, "torc.dll");
     private readonly Process _process;
     private readonly StringBuilder _output = new();
@@ -33,19 +33,21 @@ internal sealed class TorcProcess : IDisposable
 
     internal bool HasExited => _process.HasExited;
 
-    /// <summary>What it wrote to standard output so far.</summary>
+    /// <summary>The standard output so far.</summary>
     internal string Output => Read(_output);
 
-    /// <summary>What it wrote to standard error so far: a node's log.</summary>
+    /// <summary>The standard error output so far, which for a node is its log.</summary>
     internal string Errors => Read(_errors);
 
-    /// <summary>Runs any command line of torc without stopping with the test process.</summary>
+    /// <summary>
+    /// Starts torc with any arguments. Unlike with <see cref="Serve"/>, it does not exit when the test process dies.
+    /// </summary>
     internal static TorcProcess Start(params IEnumerable<string> arguments) => StartIn([], Executable, arguments);
 
-    /// <summary>The same with another build of it, in some directory.</summary>
+    /// <summary>Starts any program in the given working directory.</summary>
     internal static TorcProcess StartOther(string program, string directory, params IEnumerable<string> arguments) => Start([program, .. arguments], directory);
 
-    /// <summary>The same by way of programs that change their surroundings and become torc.</summary>
+    /// <summary>Starts torc through wrapper commands, such as <c>env</c> or <c>prlimit</c>, that exec it.</summary>
     private static TorcProcess StartIn(IEnumerable<string> surroundings, string executable, IEnumerable<string> arguments) =>
         Start([.. surroundings, "dotnet", executable, .. arguments], Environment.CurrentDirectory);
 
@@ -60,15 +62,15 @@ internal sealed class TorcProcess : IDisposable
         };
         foreach (string variable in start.Environment.Keys.Where(static name => name.StartsWith(OwnVariables, StringComparison.Ordinal)).ToArray())
             start.Environment.Remove(variable);
-        start.Environment["PWD"] = directory; // as a shell has it
+        start.Environment["PWD"] = directory; // A shell would set this too.
         return new TorcProcess(Process.Start(start)!);
     }
 
-    /// <summary>Runs one node, which ends with the test process.</summary>
-    /// <param name="arguments">After <c>serve</c>.</param>
-    /// <param name="networkNamespace">A host of a <see cref="Networks.TestNetwork"/>, or null.</param>
-    /// <param name="openFilesMax">Its limit of file descriptors; 0: this process's.</param>
-    /// <param name="executable">What <c>dotnet</c> runs; null: this build.</param>
+    /// <summary>Starts a node that exits when the test process dies.</summary>
+    /// <param name="arguments">The arguments after <c>serve</c>.</param>
+    /// <param name="networkNamespace">A namespace of a <see cref="Networks.TestNetwork"/>, or null.</param>
+    /// <param name="openFilesMax">The file descriptor limit, or 0 to inherit the test's limit.</param>
+    /// <param name="executable">The <c>torc.dll</c> to run, or null for the current build.</param>
     /// <param name="variables">Additional environment variables, as NAME=VALUE.</param>
     internal static TorcProcess Serve(
         IEnumerable<string> arguments, string? networkNamespace = null, int openFilesMax = 0, string? executable = null,
@@ -81,7 +83,7 @@ internal sealed class TorcProcess : IDisposable
         executable ?? Executable,
         ["serve", "--stop-with-input", .. arguments]);
 
-    /// <summary>kill -9, and waits until the process is gone.</summary>
+    /// <summary>Sends SIGKILL, and waits for the process to exit.</summary>
     internal void Kill()
     {
         _process.Kill();
@@ -90,17 +92,17 @@ internal sealed class TorcProcess : IDisposable
 
     internal void Signal(int signal) => Signals.Send(Id, signal);
 
-    /// <summary>Waits for the end by itself; the exit code.</summary>
+    /// <summary>Waits for the process to exit, and returns its exit code.</summary>
     internal int WaitForExit(TimeSpan? patience = null)
     {
         TimeSpan limit = patience ?? Wait.Patience;
         if (!_process.WaitForExit(limit))
             throw new TimeoutException($"torc (process {Id}) did not end in {limit.TotalSeconds} s:{Environment.NewLine}{Output}{Errors}");
-        _process.WaitForExit(); // The one without a limit also waits for the rest of the output.
+        _process.WaitForExit(); // Only the overload without a timeout waits for the remaining output.
         return _process.ExitCode;
     }
 
-    /// <summary>Ends it as a service manager does; the exit code.</summary>
+    /// <summary>Sends SIGTERM, waits for the process to exit, and returns its exit code.</summary>
     internal int Stop(TimeSpan? patience = null)
     {
         Signal(Signals.Terminate);

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Restores;
 
-/// <summary>Restores of an active-active database whose default levels differ from those of its policy.</summary>
+/// <summary>
+/// Restores an active-active database whose default consistency levels differ from those that its conflict policy
+/// implies.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Operations)]
 public sealed class ActiveActiveRestoreTests
 {

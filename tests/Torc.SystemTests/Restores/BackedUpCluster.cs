@@ -9,7 +9,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Restores;
 
-/// <summary>Three encrypted nodes that hold every kind of thing, a backup of them, and a single node of another shape to restore into. Started when the first test asks.</summary>
+/// <summary>
+/// A fixture with three encrypted nodes that hold every kind of data, a backup of them, and a single node to restore
+/// into. The nodes start on first use.
+/// </summary>
 public sealed class BackedUpCluster : IDisposable
 {
     private const int Nodes = 3, Users = 1_000, LargeElements = 9_000;
@@ -17,19 +20,27 @@ public sealed class BackedUpCluster : IDisposable
 
     private static readonly string[] Writes =
     [
-        "SET flushed 1", "FLUSHDB", "SET deleted 1", "DEL deleted", "SET expired 1 PX 1", $"SET ending value PXAT {Later}", "SET empty ", "INCRBY counter 41", "INCR counter", "SETBIT bits 200000 1",
-        "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 2.5 b -inf c", "GEOADD places 13.36 38.11 Palermo", "PFADD visitors a b c", "HSET fields a 1 b 2", $"HPEXPIREAT fields {Later} FIELDS 1 a",
-        "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3", "XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader COUNT 2 STREAMS stream >", "XDEL stream 2-1",
+        "SET flushed 1", "FLUSHDB", "SET deleted 1", "DEL deleted", "SET expired 1 PX 1",
+        $"SET ending value PXAT {Later}", "SET empty ", "INCRBY counter 41", "INCR counter",
+        "SETBIT bits 200000 1",
+        "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 2.5 b -inf c", "GEOADD places 13.36 38.11 Palermo",
+        "PFADD visitors a b c", "HSET fields a 1 b 2", $"HPEXPIREAT fields {Later} FIELDS 1 a",
+        "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3", "XGROUP CREATE stream group 0",
+        "XREADGROUP GROUP group reader COUNT 2 STREAMS stream >", "XDEL stream 2-1",
         "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p", "HSET book:1 title ocean year 1999", "HSET book:2 title river year 2005",
-        "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC", "FT.SYNUPDATE books water ocean sea", "FT.ALIASADD library books", "ACL SETUSER shop on >secret ~shop:* +@read (~cart:* +set)",
+        "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC", "FT.SYNUPDATE books water ocean sea",
+        "FT.ALIASADD library books", "ACL SETUSER shop on >secret ~shop:* +@read (~cart:* +set)",
         "TORC.CLUSTER KEYSPACE 3 READ ONE", "SELECT 3", "SET flushed 1", "FLUSHDB", "SET other 3", "SELECT 0",
     ];
 
     private static readonly string[] Reads =
     [
-        "DBSIZE", "MGET flushed deleted expired ending empty counter item user:0 user:999", "PEXPIRETIME ending", "PEXPIRETIME counter", "BITPOS bits 1", "LRANGE list 0 -1", "SMEMBERS set",
-        "ZRANGE sorted 0 -1 WITHSCORES", "GEOPOS places Palermo", "PFCOUNT visitors", "HGETALL fields", "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL", "JSON.GET json",
-        "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "GET long", "HGETALL large", "PEXPIRETIME large", "FT.SEARCH library sea", "FCALL answer 0", $"EVALSHA {ScriptHash} 0",
+        "DBSIZE", "MGET flushed deleted expired ending empty counter item user:0 user:999", "PEXPIRETIME ending",
+        "PEXPIRETIME counter", "BITPOS bits 1", "LRANGE list 0 -1", "SMEMBERS set",
+        "ZRANGE sorted 0 -1 WITHSCORES", "GEOPOS places Palermo", "PFCOUNT visitors", "HGETALL fields",
+        "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL", "JSON.GET json",
+        "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "GET long", "HGETALL large", "PEXPIRETIME large",
+        "FT.SEARCH library sea", "FCALL answer 0", $"EVALSHA {ScriptHash} 0",
         "SELECT 3", "KEYS *", "TORC.CONSISTENCY GET", "SELECT 0",
     ];
 
@@ -45,23 +56,25 @@ public sealed class BackedUpCluster : IDisposable
 
     internal TorcCluster Source => _source ??= StartSource();
 
-    /// <summary>With half as many partitions, and one copy.</summary>
+    /// <summary>
+    /// The node to restore into. It has half as many partitions as the source, and one replica of each.
+    /// </summary>
     internal TorcNode Single => (_single ??= TorcCluster.Start(1, "--partitions=8", "--durability=os", $"--memcached-port={_memcachedPort + Nodes}"))[0];
 
-    /// <summary>What the source answered to <see cref="Look"/> when the backup was taken.</summary>
+    /// <summary>The source's result of <see cref="Look"/> at the time of the backup.</summary>
     internal string[] Expected { get => Source is null ? [] : field; private set; } = [];
 
-    /// <summary>The same for <see cref="Item"/>.</summary>
+    /// <summary>The source's result of <see cref="Item"/> at the time of the backup.</summary>
     internal string ExpectedItem { get; private set; } = "";
 
     internal string ItemOfSingle => Item(_memcachedPort + Nodes);
 
-    /// <summary>Of <c>return 7</c>.</summary>
+    /// <summary>The SHA-1 of the script <c>return 7</c>.</summary>
     private static string ScriptHash => "59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9";
 
     internal RestoreProgram ProgramFor(string place) => new(place, $"--encryption-key-file={KeyFile}");
 
-    /// <summary>The single node, holding nothing.</summary>
+    /// <summary>Deletes all data on the target node, and returns the node.</summary>
     internal TorcNode Emptied()
     {
         using RespClient client = Single.Connect();
@@ -72,12 +85,17 @@ public sealed class BackedUpCluster : IDisposable
         return Single;
     }
 
-    /// <summary>What a cluster answers to commands that look at everything. Long replies are their hash.</summary>
+    /// <summary>
+    /// Reads every kind of test data, and returns the replies. Long replies are replaced by their hash.
+    /// </summary>
     internal static string[] Look(TorcNode node)
     {
         using RespClient client = node.Connect();
         IEnumerable<string[]> commands = Reads.Select(static read => read.Split(' ')).Append(["TORC.SQL", "SELECT id, shop FROM sales ORDER BY id"]);
-        return [.. commands.Select(command => $"{command[0]}: {(Answer(client, command).ToString() is var reply && reply.Length > 10_000 ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(reply))) : reply)}")];
+        return [.. commands.Select(command =>
+            $"{command[0]}: {(Answer(client, command).ToString() is var reply && reply.Length > 10_000
+                ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(reply)))
+                : reply)}")];
     }
 
     public void Dispose()
@@ -87,11 +105,16 @@ public sealed class BackedUpCluster : IDisposable
         _root.Dispose();
     }
 
-    /// <summary>On a slow machine nodes may take each other for down for a moment.</summary>
+    /// <summary>
+    /// Retries a command after transient errors, because on a slow machine nodes may briefly consider each other down.
+    /// </summary>
     private static RespValue Answer(RespClient client, string[] command)
     {
         RespValue reply = null!;
-        Wait.Until($"an answer to {command[0]}", () => (reply = client.Call(command)) is not { IsError: true } || reply.Text.Split(' ')[0] is not ("UNAVAILABLE" or "TIMEOUT" or "LOADING"), BackupClient.Patience);
+        Wait.Until($"an answer to {command[0]}",
+            () => (reply = client.Call(command)) is not { IsError: true }
+            || reply.Text.Split(' ')[0] is not ("UNAVAILABLE" or "TIMEOUT" or "LOADING"),
+            BackupClient.Patience);
         return reply;
     }
 
@@ -101,13 +124,16 @@ public sealed class BackedUpCluster : IDisposable
         return memcached.Call("gets item");
     }
 
-    private static void Call(RespClient client, params string[] command) => client.Call(command).ShouldSatisfyAllConditions(reply => reply.IsError.ShouldBeFalse($"{command[0]}: {reply}"));
+    private static void Call(RespClient client, params string[] command) => client.Call(command)
+        .ShouldSatisfyAllConditions(reply => reply.IsError.ShouldBeFalse($"{command[0]}: {reply}"));
 
     private TorcCluster StartSource()
     {
         Directory.CreateDirectory(Place);
         File.WriteAllText(KeyFile, RandomNumberGenerator.GetHexString(64));
-        _source = TorcCluster.Start(Nodes, node => [$"--memcached-port={_memcachedPort + node}"], "--partitions=16", "--durability=os", $"--backup-place={Place}", $"--encryption-key-file={KeyFile}");
+        _source = TorcCluster.Start(Nodes, node => [$"--memcached-port={_memcachedPort + node}"],
+            "--partitions=16", "--durability=os", $"--backup-place={Place}",
+            $"--encryption-key-file={KeyFile}");
         Fill(_source[0]);
         Wait.UntilHolds(() => Look(_source[1]).ShouldSatisfyAllConditions(
             static look => look.ShouldAllBe(static reply => !reply.Contains("(error)", StringComparison.Ordinal)),

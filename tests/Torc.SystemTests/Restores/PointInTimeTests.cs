@@ -8,8 +8,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Restores;
 
 /// <summary>
-/// A restore to a moment has every write that was acknowledged before it and none that was sent after it, under load and while a node is killed and comes back.
-/// <c>TORC_NIGHTLY=1</c> takes 50 moments of a load that is long enough for compaction.
+/// Tests that a point-in-time restore (<c>--moment</c>) contains every write acknowledged before that time and no write
+/// sent after it, under load and while a node is killed and restarted. <c>TORC_NIGHTLY=1</c> restores 50 points in time
+/// from a load that is long enough to trigger compaction.
 /// </summary>
 public sealed class PointInTimeTests(ITestOutputHelper output)
 {
@@ -19,7 +20,8 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
     public void It_has_what_was_acknowledged_before_and_nothing_that_was_sent_after()
     {
         using var place = new TemporaryDirectory();
-        using TorcCluster source = TorcCluster.Start(3, "--partitions=16", "--segment-bytes=1mb", "--durability=everysec", $"--backup-place={place.Path}", "--backup-archive-interval-ms=200");
+        using TorcCluster source = TorcCluster.Start(3, "--partitions=16", "--segment-bytes=1mb", "--durability=everysec",
+            $"--backup-place={place.Path}", "--backup-archive-interval-ms=200");
         using TorcCluster target = TorcCluster.Start(1, "--partitions=4", "--storage=memory");
         using RespClient restored = target[0].Connect();
         source[0].Backup("ARCHIVE", "ON");
@@ -39,7 +41,9 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
             string said = new RestoreProgram(place.Path).Prove(target[0], "--replace", $"--moment={momentMs}");
             sharp += Check(restored, writers, momentMs, $"moment {momentMs} in phase {phase}, seed {seed}\n{said}");
         }
-        Figures.Report(output, $"{Scale.Moments} moments among {writers.Sum(static writer => writer.Acknowledged)} acknowledged writes in {phases[^1] - phases[0]} ms; {sharp} reads had one right answer only");
+        Figures.Report(output, $"{Scale.Moments} points in time among "
+            + $"{writers.Sum(static writer => writer.Acknowledged)} acknowledged writes in "
+            + $"{phases[^1] - phases[0]} ms; {sharp} reads had only one valid result");
         sharp.ShouldBeGreaterThan(10 * Scale.Moments);
 
         new RestoreProgram(place.Path).Prove(target[0], "--replace", "--moment=latest");
@@ -47,19 +51,27 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
 
         using var terminal = new PageTerminal(target[0]);
         terminal.Alias("/mnt/backups", place.Path);
-        terminal.Alias("2026-12-26T06:00:00.250Z", DateTimeOffset.FromUnixTimeMilliseconds(phases[^1]).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+        terminal.Alias("2026-12-26T06:00:00.250Z", DateTimeOffset.FromUnixTimeMilliseconds(phases[^1])
+            .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
         terminal.Take("restore.md#point-in-time-restore", "torc restore", varies: Varying.Numbers);
     }
 
-    /// <summary>Moments at which one millisecond too much or too little shows, however slow the load is: the last without a write, or the first with it.</summary>
-    private static IEnumerable<long> Edges(TimedWriter[] writers, bool isOfSending) => writers.SelectMany(static writer => writer.Subjects).SelectMany(static subject => subject.Writes)
+    /// <summary>
+    /// Returns the times that expose an error of one millisecond, however slow the load is: the last time that must
+    /// exclude a write, or the first that must include it.
+    /// </summary>
+    private static IEnumerable<long> Edges(TimedWriter[] writers, bool isOfSending) => writers
+        .SelectMany(static writer => writer.Subjects).SelectMany(static subject => subject.Writes)
         .Where(static write => write.AcknowledgedMs != long.MaxValue).Select(write => isOfSending ? write.SentMs : write.AcknowledgedMs + 1);
 
-    /// <summary>Every node's archive has reached a time.</summary>
+    /// <summary>Waits until every node's archive has reached a time.</summary>
     private static void AwaitArchive(TorcNode node, long wallMs) =>
         node.Until("the archive of all nodes", () => node.Backup("MOMENTS").Items.Count(period => period["to_ms"]!.Integer >= wallMs) >= 3);
 
-    /// <summary>Three phases: all nodes up, one killed, and that one back. Gives the times at which they begin, and the end.</summary>
+    /// <summary>
+    /// Runs the load in three phases: all nodes up, one node killed, and that node restarted. Returns the writers and
+    /// the times of the phase boundaries.
+    /// </summary>
     private static (TimedWriter[] Writers, long[] Phases) Load(TorcCluster cluster)
     {
         List<long> phases = [TimedWriter.NowMs];
@@ -90,7 +102,9 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
         }
     }
 
-    /// <returns>Reads of which no write was under way at the moment.</returns>
+    /// <returns>
+    /// The number of reads that had only one valid result, because no write of their keys was in flight at that time.
+    /// </returns>
     private static int Check(RespClient restored, TimedWriter[] writers, long momentMs, string context)
     {
         int sharp = 0;
@@ -99,7 +113,9 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
             (int least, int most) = Bounds(subject.Writes, momentMs);
             foreach ((string read, Func<int, string> after) in subject.Views)
             {
-                restored.Call(read.Split(' ')).ToString().ShouldBeOneOf([.. Enumerable.Range(least, most - least + 1).Select(after)], $"{read} after {least} to {most} steps; {context}");
+                restored.Call(read.Split(' ')).ToString().ShouldBeOneOf(
+                    [.. Enumerable.Range(least, most - least + 1).Select(after)],
+                    $"{read} after {least} to {most} steps; {context}");
                 sharp += least == most ? 1 : 0;
             }
         }
@@ -108,7 +124,9 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
         return sharp;
     }
 
-    /// <summary>A moment is the beginning of its millisecond.</summary>
+    /// <summary>
+    /// Counts the writes that were acknowledged, and those that were sent, before the start of the given millisecond.
+    /// </summary>
     private static (int Acknowledged, int Sent) Bounds(List<TimedWrite> writes, long momentMs) =>
         (writes.Count(write => write.AcknowledgedMs < momentMs), writes.Count(write => write.SentMs < momentMs));
 }

@@ -4,12 +4,13 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Restores;
 
 /// <summary>
-/// <c>torc restore</c> of one place, always into a node of the test. It runs in this process, whose tests run one at a time: a process of its own takes longer
-/// to start than a restore takes. The commands of the page have their own.
+/// Runs <c>torc restore</c> from one backup destination into a test node. It runs in the test process, because starting
+/// a process takes longer than the restore. Redirecting the console is safe, since the tests run one at a time. The
+/// tests of the manual's examples use real processes instead.
 /// </summary>
 internal sealed class RestoreProgram(string place, params string[] always)
 {
-    /// <summary>What it said, but for tables.</summary>
+    /// <summary>Runs a restore, checks its exit code, and returns its output, except for tables.</summary>
     internal string Run(TorcNode into, int exitCode, params string[] options)
     {
         (TextWriter output, TextWriter errors, var said) = (Console.Out, Console.Error, new StringWriter());
@@ -17,7 +18,9 @@ internal sealed class RestoreProgram(string place, params string[] always)
         Console.SetError(Console.Out);
         try
         {
-            Task.Run(() => TorcCommands.Run(["restore", place, $"--node=127.0.0.1:{into.Port}", .. always, .. options])).GetAwaiter().GetResult().ShouldBe(exitCode, said.ToString());
+            Task.Run(() => TorcCommands.Run(
+                ["restore", place, $"--node=127.0.0.1:{into.Port}", .. always, .. options]))
+                .GetAwaiter().GetResult().ShouldBe(exitCode, said.ToString());
             return said.ToString();
         }
         finally
@@ -27,7 +30,7 @@ internal sealed class RestoreProgram(string place, params string[] always)
         }
     }
 
-    /// <summary>The same for one that has to end with its proof.</summary>
+    /// <summary>Runs a restore that must succeed and pass its verification. Returns the output.</summary>
     internal string Prove(TorcNode into, params string[] options)
     {
         string said = Run(into, exitCode: 0, options);

@@ -7,7 +7,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Restores;
 
-/// <summary><c>torc restore</c> of a backup that real nodes have taken.</summary>
+/// <summary>
+/// Tests <c>torc restore</c> with a backup of real nodes. <see cref="PageTerminal.Take"/> runs a command from the
+/// manual, and compares its output with the page.
+/// </summary>
 public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<BackedUpCluster>
 {
     private const string Ids = @"\d{8}T\d{6}\.\d+Z";
@@ -80,12 +83,15 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         TorcNode node = backedUp.Source[2];
         using RespClient client = node.Connect();
         string users = client.Call("ACL", "LIST").ToString();
-        foreach (string change in (string[])["DEL user:0 large", "SET deleted again", "SET user:999 changed", "FT.CREATE later SCHEMA a TEXT", "SELECT 3", "FLUSHDB", "SET later 1", "ACL SETUSER shop off (+del)", "ACL SETUSER careful on >word ~* +@all -flushall"])
+        foreach (string change in (string[])["DEL user:0 large", "SET deleted again", "SET user:999 changed",
+            "FT.CREATE later SCHEMA a TEXT", "SELECT 3", "FLUSHDB", "SET later 1", "ACL SETUSER shop off (+del)",
+            "ACL SETUSER careful on >word ~* +@all -flushall"])
             client.Call(change.Split(' ')).IsError.ShouldBeFalse(change);
 
         backedUp.Restore.Run(node,
             exitCode: 1).ShouldContain("Nothing was changed. Use --replace to delete the existing data first");
-        backedUp.Restore.Run(node, exitCode: 1, "--replace", "--user=careful", "--password=word").ShouldContain("user careful may not run these on all keys: flushall");
+        backedUp.Restore.Run(node, exitCode: 1, "--replace", "--user=careful", "--password=word")
+            .ShouldContain("user careful may not run these on all keys: flushall");
         client.Text("GET", "later").ShouldBe("1");
         client.Call("ACL", "DELUSER", "careful");
         backedUp.Restore.Prove(node, "--replace", "--users");
@@ -145,10 +151,12 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         Directory.Exists(download).ShouldBeFalse();
         BackedUpCluster.Look(node).ShouldBe(_expected);
 
-        // As if it had come half of the way.
+        // Simulate a restore that stopped halfway, after 8 of 16 partitions.
         client.Call("TORC.RESTORE", "NOTE", $"{string.Join(' ', options)}|8");
         RespValue keys = client.Call("KEYS", "*");
-        client.Call(["DEL", .. keys.Items.Select(static key => key.Text).Where(key => client.Call("CLUSTER", "KEYSLOT", key).Integer >= 8192)]).Integer.ShouldBeGreaterThan(400);
+        client.Call(["DEL", .. keys.Items.Select(static key => key.Text)
+            .Where(key => client.Call("CLUSTER", "KEYSLOT", key).Integer >= 8192)])
+            .Integer.ShouldBeGreaterThan(400);
         backedUp.Restore.Prove(node).ShouldContain("It resumes after 8 of 16 partitions.");
         client.Text("TORC.RESTORE", "NOTE").ShouldBe("");
     }

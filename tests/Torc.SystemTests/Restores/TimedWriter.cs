@@ -5,21 +5,30 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Restores;
 
-/// <summary>When a write was sent and acknowledged, in Unix milliseconds; <see cref="long.MaxValue"/>: it never was.</summary>
+/// <summary>
+/// The times at which a write was sent and acknowledged, in Unix milliseconds. An unacknowledged write has
+/// <see cref="long.MaxValue"/>.
+/// </summary>
 internal readonly record struct TimedWrite(long SentMs, long AcknowledgedMs);
 
-/// <summary>Keys that one client changes step by step. A step whose outcome is not known is the last.</summary>
-/// <param name="Step">The commands of a step, from 1.</param>
-/// <param name="Views">Each is a command, and its reply after so many steps.</param>
+/// <summary>
+/// A sequence of writes (steps) by one client to the same keys. It ends at the first step with an unknown outcome.
+/// </summary>
+/// <param name="Step">Returns the commands of a step, numbered from 1.</param>
+/// <param name="Views">
+/// Read commands, each with a function that gives its expected reply after a number of steps.
+/// </param>
 internal sealed record Subject(Func<int, string[]> Step, params (string Read, Func<int, string> After)[] Views)
 {
     internal List<TimedWrite> Writes { get; } = [];
 }
 
-/// <summary>A client that writes through one node as fast as it is answered, and notes when.</summary>
+/// <summary>
+/// A client that writes through one node without pausing, and records when each write was sent and acknowledged.
+/// </summary>
 internal sealed class TimedWriter
 {
-    /// <summary>All writers increment it.</summary>
+    /// <summary>The key of a counter that all writers increment.</summary>
     internal const string Shared = "shared";
 
     private readonly TorcNode _node;
@@ -38,7 +47,7 @@ internal sealed class TimedWriter
 
     internal int Acknowledged => Volatile.Read(ref _acknowledged);
 
-    /// <summary>To be looked at after <see cref="Stop"/>, as the next.</summary>
+    /// <summary>The recorded sequences. Read this and <see cref="Increments"/> only after <see cref="Stop"/>.</summary>
     internal List<Subject> Subjects { get; } = [];
 
     internal List<TimedWrite> Increments { get; } = [];
@@ -57,14 +66,19 @@ internal sealed class TimedWriter
         1 => new(_ => [$"INCR {key}"], ($"GET {key}", Quoted)),
         2 => Hash(key, fields: 20, valueBytes: 60),
         3 => Hash(key, fields: 40, valueBytes: 1_000),
-        4 => new(step => ["MULTI", $"INCR {{{key}}}a", $"SET {{{key}}}b {step}", "EXEC"], ($"MGET {{{key}}}a {{{key}}}b", static steps => $"[{Quoted(steps)}, {Quoted(steps)}]")),
+        4 => new(step => ["MULTI", $"INCR {{{key}}}a", $"SET {{{key}}}b {step}", "EXEC"],
+            ($"MGET {{{key}}}a {{{key}}}b", static steps => $"[{Quoted(steps)}, {Quoted(steps)}]")),
         _ => new(step => ["MULTI", $"INCR {key}a", $"SET {key}b {step}", "EXEC"], ($"GET {key}a", Quoted), ($"GET {key}b", Quoted)),
     };
 
-    /// <summary>The log has what differs of a short one, and a long one is kept in pages.</summary>
+    /// <summary>
+    /// Creates a sequence of hash updates. The size selects the storage path: a small hash is logged as deltas, and a
+    /// large hash is split into pages.
+    /// </summary>
     private static Subject Hash(string key, int fields, int valueBytes) => new(
         step => [$"HSET {key} field{(step - 1) % fields} {$"{step}".PadRight(valueBytes, '.')}"],
-        ($"HVALS {key}", steps => $"[{string.Join(", ", Enumerable.Range(1, Math.Min(steps, fields)).Select(first => $"\"{$"{steps - ((steps - first) % fields)}".PadRight(valueBytes, '.')}\""))}]"));
+        ($"HVALS {key}", steps => $"[{string.Join(", ", Enumerable.Range(1, Math.Min(steps, fields))
+            .Select(first => $"\"{$"{steps - ((steps - first) % fields)}".PadRight(valueBytes, '.')}\""))}]"));
 
     private void Run()
     {

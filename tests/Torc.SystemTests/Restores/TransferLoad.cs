@@ -4,7 +4,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Restores;
 
-/// <summary>Moves random amounts between untagged accounts, whose balances therefore always add up to zero.</summary>
+/// <summary>Moves random amounts between accounts without hash tags. The balances must always add up to zero.</summary>
 internal sealed class TransferLoad : IDisposable
 {
     private const int PauseMs = 5;

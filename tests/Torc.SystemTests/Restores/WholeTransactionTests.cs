@@ -6,8 +6,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Restores;
 
 /// <summary>
-/// Restores of five nodes with two shards each and skewed clocks, recorded during untagged transfers. With
-/// <c>TORC_NIGHTLY=1</c>, a node is killed and comes back, and 200 points in time are restored.
+/// Tests that restores never contain part of a transaction. The source has five nodes with two shards each and skewed
+/// clocks, and runs transfers across partitions. With <c>TORC_NIGHTLY=1</c>, a node is killed and restarted, and 200
+/// points in time are restored.
 /// </summary>
 public sealed class WholeTransactionTests(ITestOutputHelper output)
 {
@@ -64,7 +65,9 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
         return TorcCluster.Started(cluster);
     }
 
-    /// <summary>Waits until every node has archived a time, and returns how far the furthest one has come.</summary>
+    /// <summary>
+    /// Waits until every node's archive has reached a time, and returns the latest time that any has reached.
+    /// </summary>
     private static long AwaitArchive(TorcCluster cluster, long ms)
     {
         foreach (TorcNode node in cluster.Nodes)

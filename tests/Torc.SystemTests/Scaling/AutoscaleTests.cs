@@ -13,7 +13,10 @@ public sealed class AutoscaleTests
     private const int NodesMax = 4;
     private static readonly TimeSpan ChangePatience = TimeSpan.FromMinutes(3);
 
-    /// <summary>The nodes' budget is so small that one client fills it on any machine.</summary>
+    /// <summary>
+    /// Runs the commands of docs/operations/scaling.md, and compares their output with the page. The nodes' CPU budget
+    /// is so small that one client exhausts it on any machine.
+    /// </summary>
     [SystemFact]
     public async Task Torc_dev_auto_grows_under_load_and_shrinks_without_and_no_write_is_lost()
     {
@@ -40,7 +43,8 @@ public sealed class AutoscaleTests
         string added = Regex.Match(dev.Output, @"node 3 was started .* process (\d+)").Groups[1].Value;
         File.ReadAllText($"/proc/{added}/maps").ShouldNotContain("KubernetesClient");
 
-        Wait.Until("the node to be given back", () => dev.Output.Contains("node 3 has left", StringComparison.Ordinal), ChangePatience, () => Reason(client) + dev.Output);
+        Wait.Until("the node to be released", () => dev.Output.Contains("node 3 has left", StringComparison.Ordinal),
+            ChangePatience, () => Reason(client) + dev.Output);
         terminal.Take("scaling.md", "torc autoscale | grep", until: "Released", varies: @"(?<=Z  ).*(?= Decided)");
         HasAtRest(client, 3).ShouldBeTrue();
         Directory.Exists($"/proc/{added}").ShouldBeFalse();
@@ -62,7 +66,8 @@ public sealed class AutoscaleTests
 
         set.TryGetProperty("replicas", out _).ShouldBeFalse();
         pod.GetProperty("serviceAccountName").GetString().ShouldBe(manifests.One("RoleBinding").GetProperty("subjects")[0].GetProperty("name").GetString());
-        pod.GetProperty("containers").EnumerateArray().Single().GetProperty("env").EnumerateArray().Select(static variable => variable.GetProperty("name").GetString())
+        pod.GetProperty("containers").EnumerateArray().Single().GetProperty("env").EnumerateArray()
+            .Select(static variable => variable.GetProperty("name").GetString())
             .ShouldBe(["TORC_AUTOSCALE_STATEFUL_SET", .. inherited], ignoreOrder: true);
     }
 
@@ -76,7 +81,7 @@ public sealed class AutoscaleTests
         return terminal;
     }
 
-    /// <summary>Returns the keys that were acknowledged.</summary>
+    /// <summary>Writes new keys until canceled, and returns the numbers of the acknowledged keys.</summary>
     private static List<int> Write(int port, CancellationToken enough)
     {
         const int keysMax = 1_000_000;

@@ -73,7 +73,9 @@ public sealed class GrowthTests(ITestOutputHelper output)
 
     private void Grow(ChangingCluster cluster)
     {
-        cluster.Join(1); // several nodes would form a ring at once
+        // Add only one node first. Adding several would produce the ideal ring placement, and leave nothing to
+        // rebalance.
+        cluster.Join(1);
         Settle(cluster, "the first join");
         for (int nodes = NodesAtStart + 1; nodes < NodesAtEnd; nodes += NodesPerJoin)
         {

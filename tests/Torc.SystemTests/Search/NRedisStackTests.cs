@@ -50,17 +50,21 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
         Schema schema = new Schema().AddTextField(new FieldName("$.Name", "name")).AddTagField(new FieldName("$.Kind", "kind"))
             .AddNumericField(new FieldName("$.Price", "price"), sortable: true).AddTagField(new FieldName("$.Notes[*]", "notes"));
         search[0].Create(index, new FTCreateParams().On(IndexDataType.JSON).Prefix("net:tea:"), schema).ShouldBeTrue();
-        Tea[] teas = [new("Smoked leaves", "black", 6, ["pine"]), new("Morning leaf", "black", 3, ["malt", "honey"]), new("Spring buds", "white", 12, ["honey"])];
+        Tea[] teas = [new("Smoked leaves", "black", 6, ["pine"]), new("Morning leaf", "black", 3, ["malt", "honey"]),
+            new("Spring buds", "white", 12, ["honey"])];
         for (int number = 0; number < teas.Length; number++)
             nodes[number].JSON().Set($"net:tea:{number}", "$", teas[number]).ShouldBeTrue();
 
-        search[1].Search(index, new Query("@notes:{honey}").SetSortBy("price", ascending: false)).Documents.Select(static found => found.Id).ShouldBe(["net:tea:2", "net:tea:1"]);
+        search[1].Search(index, new Query("@notes:{honey}").SetSortBy("price", ascending: false))
+            .Documents.Select(static found => found.Id).ShouldBe(["net:tea:2", "net:tea:1"]);
         search[2].Search(index, new Query("smoking @price:[$least 10]").AddParam("least", 5)).ToJson().Single().ShouldContain("Smoked leaves");
         search[0].Search(index, new Query("@kind:{white}").ReturnFields("price")).Documents.Single()["price"].ToString().ShouldBe("12");
         search[1].Search(index, new Query("*").Limit(0, 0)).TotalResults.ShouldBe(3);
-        AggregationResult kinds = search[2].Aggregate(index, new AggregationRequest("*").GroupBy("@kind", Reducers.Avg("@price").As("mean")).SortBy(SortedField.Asc("@mean")));
+        AggregationResult kinds = search[2].Aggregate(index,
+            new AggregationRequest("*").GroupBy("@kind", Reducers.Avg("@price").As("mean")).SortBy(SortedField.Asc("@mean")));
         (kinds.GetRow(0).GetString("kind"), kinds.GetRow(0).GetDouble("mean"), kinds.GetRow(1).GetLong("mean")).ShouldBe(("black", 4.5, 12));
-        search[0].AggregateEnumerable(index, new AggregationRequest("*").Load(new FieldName("price")).Cursor(2)).Sum(static row => row.GetLong("price")).ShouldBe(21);
+        search[0].AggregateEnumerable(index, new AggregationRequest("*").Load(new FieldName("price")).Cursor(2))
+            .Sum(static row => row.GetLong("price")).ShouldBe(21);
 
         Wait.Until("the index is built, so that its figures are complete", () => search[1].Info(index).Indexing == 0);
         InfoResult about = search[1].Info(index);
@@ -78,13 +82,15 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
     {
         string index = $"net:cups:{protocol}";
         IDatabase[] nodes = Connect(protocol);
-        Schema schema = new Schema().AddTagField("shop").AddFlatVectorField("taste", Schema.VectorField.VectorType.FLOAT32, 2, Schema.VectorField.VectorDistanceMetric.EuclideanDistance);
+        Schema schema = new Schema().AddTagField("shop").AddFlatVectorField(
+            "taste", Schema.VectorField.VectorType.FLOAT32, 2, Schema.VectorField.VectorDistanceMetric.EuclideanDistance);
         nodes[0].FT().Create(index, new FTCreateParams().Prefix("net:cup:"), schema).ShouldBeTrue();
         for (int number = 0; number < 6; number++)
             nodes[number % 3].HashSet($"net:cup:{number}", [new("shop", number % 2), new("taste", Bytes(number, 1))]);
 
         Query nearest = new Query("@shop:{1}=>[KNN 2 @taste $liked AS far]").AddParam("liked", Bytes(4.5f, 1)).SetSortBy("far").ReturnFields("far");
-        nodes[1].FT().Search(index, nearest).Documents.Select(static found => (found.Id, (double)found["far"])).ShouldBe([("net:cup:5", 0.25), ("net:cup:3", 2.25)]);
+        nodes[1].FT().Search(index, nearest).Documents.Select(static found => (found.Id, (double)found["far"]))
+            .ShouldBe([("net:cup:5", 0.25), ("net:cup:3", 2.25)]);
         nodes[2].FT().DropIndex(index, dd: true).ShouldBeTrue();
 
         nodes[0].FT().SugAdd("net:words", "oolong", 1).ShouldBe(1);
@@ -97,7 +103,9 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
     private IDatabase[] Connect(RedisProtocol protocol)
     {
         foreach (TorcNode node in shared.Cluster.Nodes)
-            _connections.Add(ConnectionMultiplexer.Connect($"127.0.0.1:{node.Port}", options => (options.Protocol, options.SyncTimeout) = (protocol, (int)Wait.Patience.TotalMilliseconds)));
+            _connections.Add(ConnectionMultiplexer.Connect($"127.0.0.1:{node.Port}",
+                options => (options.Protocol, options.SyncTimeout) =
+                (protocol, (int)Wait.Patience.TotalMilliseconds)));
         _connections.ShouldAllBe(connection => connection.GetServers()[0].Protocol == protocol);
         return [.. _connections.Select(static connection => connection.GetDatabase())];
     }

@@ -4,7 +4,9 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Search;
 
-/// <summary>Documents and indexes through three nodes, with clients in other languages and with the lines of the README.</summary>
+/// <summary>
+/// Tests JSON documents and search on three nodes, with Python and Node.js clients and with the README's example.
+/// </summary>
 [Collection(SharedClusterTests.Name)]
 public sealed class SearchClientTests(SharedCluster shared)
 {
@@ -39,5 +41,7 @@ public sealed class SearchClientTests(SharedCluster shared)
         Type("FT.DROPINDEX sessions DD", 0).ShouldBe("OK");
     }
 
-    private string Type(string line, int node) => Tool.RunWithInput(line + "\n", "redis-cli", "-p", $"{shared.Cluster[node % 3].Port}").ShouldSucceed().Output.Trim();
+    private string Type(string line, int node) =>
+        Tool.RunWithInput(line + "\n", "redis-cli", "-p", $"{shared.Cluster[node % 3].Port}")
+        .ShouldSucceed().Output.Trim();
 }

@@ -6,7 +6,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Settings;
 
-/// <summary>A new name survives a power loss only once its directory is synced. System calls show that.</summary>
+/// <summary>
+/// A new file survives a power loss only after its directory is synced. These tests check for that sync with strace.
+/// </summary>
 public sealed class DirectorySyncTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Settings;
 
-/// <summary>Only the first fsync fails, which is the new file's. The sync of its directory would succeed.</summary>
+/// <summary>
+/// Tests that a failed fsync of a newly written file is reported. Only the first fsync fails, so the later directory
+/// sync cannot be the source of the error.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Operations)]
 public sealed class FailedFileSyncTests : IDisposable
 {

@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Settings;
 
-/// <summary>What a node says of the settings that it was started with: to people in its log, and to clients.</summary>
+/// <summary>Tests how a node reports its startup settings, in its log and to clients.</summary>
 public sealed class ToldSettingsTests
 {
     [SystemFact]
@@ -23,7 +23,8 @@ public sealed class ToldSettingsTests
         using RespClient client = node.Connect();
         again.ShouldSatisfyAllConditions(
             () => again.Errors.ShouldContain("TORC_PASSWORD is not a setting and is ignored. Did you mean TORC_REQUIREPASS?"),
-            () => again.Errors.ShouldContain("read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value since it was created; change it with 'torc keyspace'"),
+            () => again.Errors.ShouldContain("read-consistency is quorum, not one (option --read-consistency): "
+                + "the cluster has stored its own value since it was created; change it with 'torc keyspace'"),
             () => client.Call("CONFIG", "GET", "read-consistency")["read-consistency"]!.Text.ShouldBe("quorum"));
     }
 
@@ -31,7 +32,8 @@ public sealed class ToldSettingsTests
     public void Cluster_clients_are_told_the_address_that_counts_outside()
     {
         using var root = new TemporaryDirectory();
-        using TorcNode node = new(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"), ["--segment-bytes=1mb", "--shards=1", "--advertise=localhost:26379", "--advertise-cluster-port=26380"]);
+        using TorcNode node = new(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"),
+            ["--segment-bytes=1mb", "--shards=1", "--advertise=localhost:26379", "--advertise-cluster-port=26380"]);
         node.Restart();
         using RespClient client = node.Connect();
         client.Text("CLUSTER", "NODES")!.ShouldContain(" localhost:26380@");

@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Sites;
 
-/// <summary>Follows the guide's steps for two sites with an active-active database.</summary>
+/// <summary>
+/// Runs the data center guide's steps for two sites with an active-active database, and compares the output with the
+/// guide.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Sites)]
 public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
 {

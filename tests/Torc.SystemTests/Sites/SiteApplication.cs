@@ -7,7 +7,9 @@ namespace Torc.SystemTests.Sites;
 /// <summary>Drives <c>sites.js</c>, which runs a session store and BullMQ against one node of each site.</summary>
 internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySessions = false) : IDisposable
 {
-    /// <summary>More than one, because the first step may have begun before the fault.</summary>
+    /// <summary>
+    /// The number of operations that count as progress. One is not enough, because it may have begun before the fault.
+    /// </summary>
     private const int Steps = 3;
 
     private readonly ScriptClient _script = new(
@@ -18,8 +20,8 @@ internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySession
         WaitForProgress(sites, static gains => gains.All(static gain => gain.Visits >= Steps));
 
     /// <summary>
-    /// Workers compete for jobs, so any of the sites may complete them. From then until the next outage, a BUSY error
-    /// in these sites is a violation.
+    /// Waits until the sites serve sessions and jobs. Workers compete for jobs, so any of the sites may complete them.
+    /// From then until the next outage, a BUSY error in these sites is a violation.
     /// </summary>
     internal void ShouldServeSessionsAndJobs(params Site[] sites)
     {

@@ -51,7 +51,10 @@ internal sealed class SiteCluster : IDisposable
 
     internal TorcNode[] Nodes => _cluster.Nodes;
 
-    /// <summary>A change is refused until the nodes concerned count as dead, or have asked to join.</summary>
+    /// <summary>
+    /// Waits until a failover or failback is allowed. It is refused until the lost site's nodes are considered dead, or
+    /// have asked to join again.
+    /// </summary>
     internal static void WaitUntilAllowed(Site survivor, string change, Site lost)
     {
         using RespClient client = survivor.Nodes[0].Connect();

@@ -80,7 +80,9 @@ public sealed class SoakTests(ITestOutputHelper output)
         return peaks;
     }
 
-    /// <summary>Compaction may delete a file during the listing.</summary>
+    /// <summary>
+    /// Returns the size of the data directory, ignoring files that compaction deletes during the listing.
+    /// </summary>
     private static long DiskBytes(TorcNode node) => new DirectoryInfo(node.Directory)
         .EnumerateFiles("*", SearchOption.AllDirectories)
         .Sum(static file => file.Exists ? file.Length : 0);

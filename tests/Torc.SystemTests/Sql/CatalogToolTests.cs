@@ -2,7 +2,7 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>Debian's builds of tools that read much of the catalog.</summary>
+/// <summary>Tests tools that rely heavily on the PostgreSQL system catalog, as packaged by Debian.</summary>
 [Collection(SqlClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class CatalogToolTests(SqlCluster shared)

@@ -2,12 +2,12 @@ using System.Text.Json;
 using Microsoft.EntityFrameworkCore;
 using Torc.SystemTests.Harness;
 
-// The queries call what Entity Framework translates, and it has no translation for a culture or a comparison.
+// Entity Framework cannot translate the overloads with a CultureInfo or StringComparison that these rules require.
 #pragma warning disable CA1304, CA1310, CA1311, CA1847, CA1862, CA1866
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>Each query runs through Entity Framework, and over objects in memory.</summary>
+/// <summary>Runs each LINQ query through Entity Framework and on in-memory objects, and compares the results.</summary>
 [Collection(SqlClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class EntityFrameworkTests(SqlCluster shared)
@@ -22,8 +22,11 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
         Same((customers, _) => customers.Where(c => c.City == city && c.Active).OrderBy(c => c.Id).Select(c => c.Name));
         Same((customers, _) => customers.Where(c => c.City != "Rome").OrderBy(c => c.Id).Select(c => new { c.Id, City = c.City ?? "none", c.Name.Length }));
         Same((customers, _) => customers.Where(c => ids.Contains(c.Id)).OrderBy(c => c.Id).Select(c => new { c.Name, c.Joined, c.Active }));
-        Same((customers, _) => customers.Where(c => c.Name.StartsWith("An") || c.Name.Contains("%") || c.Name.EndsWith("ë")).OrderBy(c => c.Id).Select(c => c.Name.ToUpper()));
-        Same((customers, _) => customers.Where(c => c.Name.StartsWith(start) || c.Name.ToLower() == "bea").OrderBy(c => c.Id).Select(c => c.Name.Substring(1, 2) + c.Id));
+        Same((customers, _) => customers
+            .Where(c => c.Name.StartsWith("An") || c.Name.Contains("%") || c.Name.EndsWith("ë"))
+            .OrderBy(c => c.Id).Select(c => c.Name.ToUpper()));
+        Same((customers, _) => customers.Where(c => c.Name.StartsWith(start) || c.Name.ToLower() == "bea")
+            .OrderBy(c => c.Id).Select(c => c.Name.Substring(1, 2) + c.Id));
         Same((_, purchases) => purchases.Where(p => items.Contains(p.Item) && p.Total > 40.25m).OrderBy(p => p.Id));
         Same((customers, _) => customers.Single(c => c.Id == ids[0]).Name);
     }
@@ -32,10 +35,18 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
     public void Pages_counts_and_groups_are_right()
     {
         Same((_, purchases) => purchases.OrderByDescending(p => p.Total).Skip(3).Take(4));
-        Same((_, purchases) => new[] { purchases.Count(), purchases.Count(p => p.Item == "tea"), purchases.LongCount(p => p.Total < 0), purchases.Select(p => p.Item).Distinct().Count() });
+        Same((_, purchases) => new[]
+        {
+            purchases.Count(),
+            purchases.Count(p => p.Item == "tea"),
+            purchases.LongCount(p => p.Total < 0),
+            purchases.Select(p => p.Item).Distinct().Count()
+        });
         Same((_, purchases) => new[] { purchases.Any(), purchases.Any(p => p.Item == "saucer"), purchases.All(p => p.Total > 1) });
         Same((_, purchases) => new { Sum = purchases.Sum(p => p.Total), Mean = purchases.Average(p => p.CustomerId), Last = purchases.Max(p => p.At) });
-        Same((_, purchases) => purchases.GroupBy(p => p.Item).Where(g => g.Count() > 1).Select(g => new { g.Key, Count = g.Count(), Sum = g.Sum(p => p.Total), Least = g.Min(p => p.Id) }).OrderBy(g => g.Key));
+        Same((_, purchases) => purchases.GroupBy(p => p.Item).Where(g => g.Count() > 1)
+            .Select(g => new { g.Key, Count = g.Count(), Sum = g.Sum(p => p.Total), Least = g.Min(p => p.Id) })
+            .OrderBy(g => g.Key));
     }
 
     [SystemFact]
@@ -43,7 +54,8 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
     {
         Same((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).OrderBy(c => c.Id));
         Same((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).AsSplitQuery().OrderBy(c => c.Id).Skip(1).Take(2));
-        Same((customers, _) => customers.Where(c => c.Purchases.Any(p => p.Item == "cup")).OrderBy(c => c.Id).Select(c => new { c.Name, c.Purchases.Count, Spent = c.Purchases.Sum(p => p.Total) }));
+        Same((customers, _) => customers.Where(c => c.Purchases.Any(p => p.Item == "cup")).OrderBy(c => c.Id)
+            .Select(c => new { c.Name, c.Purchases.Count, Spent = c.Purchases.Sum(p => p.Total) }));
         Same((customers, _) => customers.OrderBy(c => c.Id).Select(c => c.Purchases.OrderByDescending(p => p.At).FirstOrDefault()));
         Same((customers, purchases) => purchases.Join(customers, p => p.CustomerId, c => c.Id, (p, c) => new { p.Id, c.City }).OrderBy(row => row.Id));
     }
@@ -54,7 +66,17 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
         DateTime since = Shop.Opening.AddDays(10);
 
         Same((_, purchases) => purchases.Where(p => p.At >= since && p.At < since.AddDays(6)).OrderBy(p => p.At).Select(p => p.At));
-        Same((_, purchases) => purchases.OrderBy(p => p.Id).Select(p => new { p.At.Year, p.At.Month, p.At.Day, p.At.Hour, p.At.DayOfWeek, p.At.Date, Later = p.At.AddDays(2), Age = p.At - since }));
+        Same((_, purchases) => purchases.OrderBy(p => p.Id).Select(p => new
+        {
+            p.At.Year,
+            p.At.Month,
+            p.At.Day,
+            p.At.Hour,
+            p.At.DayOfWeek,
+            p.At.Date,
+            Later = p.At.AddDays(2),
+            Age = p.At - since
+        }));
         Same((_, purchases) => purchases.GroupBy(p => p.At.Date).Select(g => new { g.Key, Count = g.Count() }).OrderBy(g => g.Key));
         Same((customers, _) => customers.Count(c => c.Joined < DateTime.UtcNow.AddDays(-1) && c.Joined.Year == 2025));
     }

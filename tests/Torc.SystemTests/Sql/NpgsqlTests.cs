@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>Npgsql sends and receives in binary, by the extended protocol.</summary>
+/// <summary>Tests Npgsql, which uses the extended query protocol and binary formats.</summary>
 [Collection(SqlClusterTests.Name)]
 public sealed class NpgsqlTests(SqlCluster shared)
 {
@@ -15,9 +15,12 @@ public sealed class NpgsqlTests(SqlCluster shared)
     {
         (string Type, object Value)[] columns =
         [
-            ("bigint PRIMARY KEY", long.MaxValue), ("smallint", (short)-7), ("integer", int.MinValue), ("boolean", true), ("real", 1.5f), ("double precision", 0.1), ("numeric(12,3)", -12345.678m),
-            ("text", "grüße 🙂"), ("uuid", Guid.Parse("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11")), ("bytea", new byte[] { 0, 255, 39 }), ("date", new DateOnly(1999, 12, 31)),
-            ("timestamp", new DateTime(2026, 2, 3, 4, 5, 6, 7, 8)), ("timestamptz", Shop.Opening), ("interval", new TimeSpan(1, 2, 3, 4)), ("text[]", new[] { "a,b", "" }), ("integer[]", new[] { 1, 2 }),
+            ("bigint PRIMARY KEY", long.MaxValue), ("smallint", (short)-7), ("integer", int.MinValue),
+            ("boolean", true), ("real", 1.5f), ("double precision", 0.1), ("numeric(12,3)", -12345.678m),
+            ("text", "grüße 🙂"), ("uuid", Guid.Parse("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11")),
+            ("bytea", new byte[] { 0, 255, 39 }), ("date", new DateOnly(1999, 12, 31)),
+            ("timestamp", new DateTime(2026, 2, 3, 4, 5, 6, 7, 8)), ("timestamptz", Shop.Opening),
+            ("interval", new TimeSpan(1, 2, 3, 4)), ("text[]", new[] { "a,b", "" }), ("integer[]", new[] { 1, 2 }),
         ];
         using NpgsqlConnection writer = shared.Open(0), reader = shared.Open(1);
         writer.Execute($"CREATE TABLE typed ({string.Join(", ", columns.Select(static (column, place) => $"c{place} {column.Type}"))})");
@@ -41,7 +44,8 @@ public sealed class NpgsqlTests(SqlCluster shared)
         connection.Execute("CREATE TABLE notes (id serial PRIMARY KEY, body text NOT NULL, stars integer DEFAULT 3)");
 
         connection.QuerySingle<int>("INSERT INTO notes (body) VALUES (@body) RETURNING id", new { body = "one" }).ShouldBe(1);
-        connection.Execute("INSERT INTO notes (body, stars) VALUES (@body, @stars)", new[] { new { body = "two", stars = 5 }, new { body = "three", stars = 1 } }).ShouldBe(2);
+        connection.Execute("INSERT INTO notes (body, stars) VALUES (@body, @stars)",
+            new[] { new { body = "two", stars = 5 }, new { body = "three", stars = 1 } }).ShouldBe(2);
         using (NpgsqlTransaction undone = connection.BeginTransaction())
         {
             connection.Execute("DELETE FROM notes WHERE stars < @stars", new { stars = 4 }).ShouldBe(2);
@@ -55,7 +59,9 @@ public sealed class NpgsqlTests(SqlCluster shared)
         }
 
         other.Query<(string, int)>("SELECT body, stars FROM notes ORDER BY id").ShouldBe([("one", 4), ("two", 6), ("three", 1)]);
-        using SqlMapper.GridReader both = other.QueryMultiple("SELECT * FROM purchases WHERE customerid = @id ORDER BY id; SELECT name FROM customers WHERE id = @id", new { id = 4 });
+        using SqlMapper.GridReader both = other.QueryMultiple(
+            "SELECT * FROM purchases WHERE customerid = @id ORDER BY id; SELECT name FROM customers WHERE id = @id",
+            new { id = 4 });
         both.Read<Purchase>().ShouldBe(Shop.Known[3].Purchases);
         both.ReadSingle<string>().ShouldBe("an_n");
 
@@ -72,12 +78,16 @@ public sealed class NpgsqlTests(SqlCluster shared)
         PostgresException error = Should.Throw<PostgresException>(() => connection.Execute("SELECT id, nmae FROM customers"));
 
         (error.SqlState, error.Position).ShouldBe((PostgresErrorCodes.UndefinedColumn, 12));
-        Should.Throw<PostgresException>(() => connection.Execute("INSERT INTO customers (id, name) VALUES (1, 'again')")).SqlState.ShouldBe(PostgresErrorCodes.UniqueViolation);
+        Should.Throw<PostgresException>(() => connection.Execute("INSERT INTO customers (id, name) VALUES (1, 'again')"))
+            .SqlState.ShouldBe(PostgresErrorCodes.UniqueViolation);
         Should.Throw<NpgsqlException>(() => connection.Execute("SELECT pg_sleep(30)", commandTimeout: 1)).InnerException.ShouldBeOfType<TimeoutException>();
         prepared.ExecuteScalar().ShouldBe("Bea");
     }
 
-    /// <summary>With a prepared statement Npgsql resets a connection by several statements, and otherwise by DISCARD ALL.</summary>
+    /// <summary>
+    /// Npgsql resets a pooled connection with DISCARD ALL, or with several separate statements if it has a prepared
+    /// statement.
+    /// </summary>
     [SystemTheory]
     [InlineData(true)]
     [InlineData(false)]
@@ -121,13 +131,16 @@ public sealed class NpgsqlTests(SqlCluster shared)
 
         connection.PostgreSqlVersion.Major.ShouldBe(15);
         Column(connection.GetSchema("Tables"), "table_name").ShouldContain("purchases");
-        Column(connection.GetSchema("Columns", [null, "public", "customers"]), "data_type").ShouldBe(["integer", "character varying", "text", "boolean", "timestamp with time zone"], ignoreOrder: true);
-        Column(connection.GetSchema("IndexColumns", [null, "public", "customers"]), "column_name").ShouldBe(["id", "name", "city", "active"], ignoreOrder: true);
+        Column(connection.GetSchema("Columns", [null, "public", "customers"]), "data_type").ShouldBe(
+            ["integer", "character varying", "text", "boolean", "timestamp with time zone"], ignoreOrder: true);
+        Column(connection.GetSchema("IndexColumns", [null, "public", "customers"]), "column_name")
+            .ShouldBe(["id", "name", "city", "active"], ignoreOrder: true);
         connection.Query<string>("""
             SELECT k.column_name FROM information_schema.table_constraints c JOIN information_schema.key_column_usage k USING (constraint_name, table_schema)
             WHERE c.constraint_type = 'PRIMARY KEY' AND c.table_name = 'purchases'
             """).ShouldBe(["id"]);
-        connection.Query<string>("SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'public.purchases'::regclass AND attname = 'total'").ShouldBe(["numeric(10,2)"]);
+        connection.Query<string>("SELECT format_type(atttypid, atttypmod) FROM pg_attribute "
+            + "WHERE attrelid = 'public.purchases'::regclass AND attname = 'total'").ShouldBe(["numeric(10,2)"]);
         connection.QuerySingle<(int, bool)>("SELECT current_setting('server_version_num')::int / 100, to_regclass('nothing') IS NULL").ShouldBe((1500, true));
 
         static IEnumerable<string> Column(DataTable table, string name) => table.Rows.Cast<DataRow>().Select(row => (string)row[name]);

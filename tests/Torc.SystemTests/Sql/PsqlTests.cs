@@ -2,12 +2,13 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>psql, and the clients of other languages.</summary>
+/// <summary>Tests the SQL port with psql, psycopg2 and node-postgres.</summary>
 [Collection(SqlClusterTests.Name)]
 public sealed class PsqlTests(SqlCluster shared)
 {
     [SystemFact]
-    public void A_table_is_described_with_its_key_and_its_indexed_columns() => shared.Psql(1, @"\d customers").Split('\n').Select(static line => line.Trim()).ShouldBe(
+    public void A_table_is_described_with_its_key_and_its_indexed_columns() =>
+        shared.Psql(1, @"\d customers").Split('\n').Select(static line => line.Trim()).ShouldBe(
     [
         "Table \"public.customers\"",
         "Column |           Type           | Collation | Nullable | Default",
@@ -46,7 +47,8 @@ public sealed class PsqlTests(SqlCluster shared)
         (string given, string taken) = (Path.Combine(directory.Path, "in"), Path.Combine(directory.Path, "out"));
         File.WriteAllText(given, rows);
 
-        shared.Psql(0, $"CREATE TABLE copied_{format} (id integer PRIMARY KEY, body text, price numeric(6,2));\n\\copy copied_{format} from '{given}' {options}").ShouldBe("CREATE TABLE\nCOPY 3\n");
+        shared.Psql(0, $"CREATE TABLE copied_{format} (id integer PRIMARY KEY, body text, price numeric(6,2));\n"
+            + $"\\copy copied_{format} from '{given}' {options}").ShouldBe("CREATE TABLE\nCOPY 3\n");
         shared.Psql(1, $"\\copy (SELECT * FROM copied_{format} ORDER BY id) to '{taken}' {options}").ShouldBe("COPY 3\n");
 
         File.ReadAllText(taken).ShouldBe(rows);
@@ -74,11 +76,15 @@ public sealed class PsqlTests(SqlCluster shared)
 
     [SystemFact]
     public void A_mistake_is_pointed_at() =>
-        shared.TryPsql(0, "SELECT id FROM customer;").Errors.ShouldContain("relation \"customer\" does not exist\nLINE 1: SELECT id FROM customer;\n                       ^");
+        shared.TryPsql(0, "SELECT id FROM customer;").Errors.ShouldContain(
+            "relation \"customer\" does not exist\nLINE 1: SELECT id FROM customer;\n                       ^");
 
     [SystemFact]
-    public void Psycopg2_works() => Tool.Run(Tool.Python, ["-B", Path.Combine(Tool.Scripts, "python", "sql.py"), .. shared.Ports]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+    public void Psycopg2_works() =>
+        Tool.Run(Tool.Python, ["-B", Path.Combine(Tool.Scripts, "python", "sql.py"), .. shared.Ports])
+        .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
-    public void Pg_of_node_works() => Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "sql.js"), .. shared.Ports]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+    public void Pg_of_node_works() => Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "sql.js"), .. shared.Ports])
+        .ShouldSucceed().Output.Trim().ShouldBe("ok");
 }

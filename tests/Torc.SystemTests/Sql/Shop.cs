@@ -10,7 +10,10 @@ internal sealed record Customer(int Id, string Name, string? City, bool Active, 
 
 internal sealed record Purchase(long Id, int CustomerId, string Item, decimal Total, DateTime At);
 
-/// <summary>Two tables as Entity Framework sees them, and their rows as objects: a query of the objects says what the same query of the tables has to give.</summary>
+/// <summary>
+/// An Entity Framework context with two test tables. Their rows also exist as objects, so that a query on the objects
+/// gives the expected result of the same query on the tables.
+/// </summary>
 internal sealed class Shop(string connectionString) : DbContext
 {
     public static readonly DateTime Opening = new(2026, 1, 30, 9, 30, 0, DateTimeKind.Utc);
@@ -37,13 +40,15 @@ internal sealed class Shop(string connectionString) : DbContext
             property.SetColumnName(property.Name.ToLowerInvariant());
     }
 
-    /// <summary>The first has bought nothing.</summary>
+    /// <summary>Creates a customer with <c>id - 1</c> purchases, so that the first customer has none.</summary>
     private static Customer Make(int id, string name)
     {
         var customer = new Customer(id, name, Cities[id % Cities.Length], id % 3 != 0, Opening.AddDays(-100 * id));
-        customer.Purchases.AddRange(Enumerable.Range(id * 10, id - 1).Select(number => new Purchase(number, id, Items[number % Items.Length], number * 1.15m, Opening.AddHours(number * 7))));
+        customer.Purchases.AddRange(Enumerable.Range(id * 10, id - 1).Select(number =>
+            new Purchase(number, id, Items[number % Items.Length], number * 1.15m, Opening.AddHours(number * 7))));
         return customer;
     }
 
-    private static string Values<T>(IEnumerable<T> rows, Func<T, FormattableString> write) => string.Join(", ", rows.Select(row => $"({write(row).ToString(CultureInfo.InvariantCulture)})"));
+    private static string Values<T>(IEnumerable<T> rows, Func<T, FormattableString> write) =>
+        string.Join(", ", rows.Select(row => $"({write(row).ToString(CultureInfo.InvariantCulture)})"));
 }

@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>Three nodes with a port for PostgreSQL's clients each, started when the first test asks for one. They have the tables of <see cref="Shop"/>, which no test changes.</summary>
+/// <summary>
+/// A fixture of three nodes with PostgreSQL ports, which start on first use. They contain the <see cref="Shop"/>
+/// tables, which tests must not modify.
+/// </summary>
 public sealed class SqlCluster : IDisposable
 {
     private const int Count = 3;
@@ -27,7 +30,7 @@ public sealed class SqlCluster : IDisposable
 
     internal IEnumerable<string> Ports => Cluster.Nodes.Select(node => $"{PortOf(node.Id)}");
 
-    /// <summary>All else is Npgsql's default, so it pools connections and loads the types.</summary>
+    /// <summary>Returns a connection string that keeps Npgsql's defaults, including pooling and type loading.</summary>
     internal string ConnectionString(int node) => $"Host=127.0.0.1;Port={PortOf(node)};Username=default;Database=torc";
 
     internal NpgsqlConnection Open(int node)
@@ -37,11 +40,12 @@ public sealed class SqlCluster : IDisposable
         return connection;
     }
 
-    /// <summary>What psql prints for a script that has no error.</summary>
+    /// <summary>Runs a script with psql, asserts that it succeeds, and returns its output.</summary>
     internal string Psql(int node, string script, params string[] options) => TryPsql(node, script, options).ShouldSucceed().Output;
 
     internal ToolResult TryPsql(int node, string script, params string[] options) =>
-        Tool.RunWithInput(script + "\n", "psql", ["-X", "-v", "ON_ERROR_STOP=1", .. options, $"host=127.0.0.1 port={PortOf(node)} user=default dbname=torc client_encoding=UTF8"]);
+        Tool.RunWithInput(script + "\n", "psql", ["-X", "-v", "ON_ERROR_STOP=1", .. options,
+            $"host=127.0.0.1 port={PortOf(node)} user=default dbname=torc client_encoding=UTF8"]);
 
     public void Dispose()
     {

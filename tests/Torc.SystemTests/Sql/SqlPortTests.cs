@@ -9,7 +9,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>One node that takes clients with and without TLS, started when a test asks for it.</summary>
+/// <summary>A fixture of one node that accepts clients with and without TLS, and starts on first use.</summary>
 public sealed class SqlNode : IDisposable
 {
     private readonly Lazy<CertificateSet> _certificates = new(static () => new CertificateSet());
@@ -19,7 +19,9 @@ public sealed class SqlNode : IDisposable
 
     internal CertificateSet Certificates => _certificates.Value;
 
-    internal TorcNode Node => (_cluster ??= TorcCluster.Start(1, [$"--sql-port={Port}", "--durability=os", "--tls-clients=optional", "--tls-auth-clients=optional", .. Certificates.NodeOptions(0)]))[0];
+    internal TorcNode Node => (_cluster ??= TorcCluster.Start(1,
+        [$"--sql-port={Port}", "--durability=os", "--tls-clients=optional", "--tls-auth-clients=optional",
+        .. Certificates.NodeOptions(0)]))[0];
 
     public void Dispose()
     {
@@ -29,12 +31,14 @@ public sealed class SqlNode : IDisposable
     }
 }
 
-/// <summary>Who gets in by the two doors of SQL, and how statements and connections end.</summary>
+/// <summary>
+/// Tests access control, limits and cancellation for both SQL entry points: the PostgreSQL port and TORC.SQL.
+/// </summary>
 public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisposable
 {
     private const string Endless = "SELECT count(*) FROM generate_series(1, 100000) a, generate_series(1, 100000) b WHERE a + b < 0";
 
-    /// <summary>Of the user x.</summary>
+    /// <summary>A PostgreSQL startup message for the user "x", in hexadecimal.</summary>
     private const string Startup = "00000010000300007573657200780000";
 
     private readonly RespClient _admin = shared.Node.Connect();
@@ -56,7 +60,8 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     public void A_node_refuses_plain_clients_or_TLS_as_its_mode_says_and_tells_when_it_stops()
     {
         int port = FreePorts.Take();
-        using TorcCluster cluster = TorcCluster.Start(1, [$"--sql-port={port}", "--storage=memory", "--tls-clients=off", "--tls-auth-clients=no", .. shared.Certificates.NodeOptions(0)]);
+        using TorcCluster cluster = TorcCluster.Start(1, [$"--sql-port={port}", "--storage=memory",
+            "--tls-clients=off", "--tls-auth-clients=no", .. shared.Certificates.NodeOptions(0)]);
         Psql($"port={port} sslmode=require", "SELECT 1").ShouldContain("server does not support SSL");
         Psql($"port={port} sslmode=prefer", "SELECT 1").ShouldBe("1");
 
@@ -74,7 +79,8 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     [SystemFact]
     public void A_user_has_its_password_and_its_rights_at_both_doors()
     {
-        Psql("", "CREATE TABLE open (id int PRIMARY KEY); CREATE TABLE shut (id int PRIMARY KEY); INSERT INTO open VALUES (1); INSERT INTO shut VALUES (2)").ShouldEndWith("INSERT 0 1");
+        Psql("", "CREATE TABLE open (id int PRIMARY KEY); CREATE TABLE shut (id int PRIMARY KEY); "
+            + "INSERT INTO open VALUES (1); INSERT INTO shut VALUES (2)").ShouldEndWith("INSERT 0 1");
         _admin.Text("ACL", "SETUSER", "ann", "on", ">word", "%R~open:*", "+@all").ShouldBe("OK");
 
         Psql("user=nobody", "SELECT current_user").ShouldBe("default");
@@ -142,7 +148,9 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     public void Calls_of_one_connection_share_a_transaction_and_keep_their_order()
     {
         using RespClient client = shared.Node.Connect();
-        string[][] calls = [["CREATE TABLE notes (id int PRIMARY KEY, body text)"], ["BEGIN"], ["INSERT INTO notes VALUES ($1, $2)", "1", "hi"], [Endless], ["COMMIT"], ["INSERT INTO notes VALUES (2, 'ho')"]];
+        string[][] calls = [["CREATE TABLE notes (id int PRIMARY KEY, body text)"], ["BEGIN"],
+            ["INSERT INTO notes VALUES ($1, $2)", "1", "hi"], [Endless], ["COMMIT"],
+            ["INSERT INTO notes VALUES (2, 'ho')"]];
         foreach (string[] call in calls)
             client.Append(["TORC.SQL", .. call]);
         client.Append("EXISTS", "notes:1", "notes:2");
@@ -150,7 +158,9 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
 
         _admin.Text("CLIENT", "UNBLOCK", Running()).ShouldBe("1");
 
-        calls.Select(_ => client.ReadReply()).Select(static reply => reply.IsError ? reply.Text[^6..^1] : reply["done"]!.Text).ToArray().ShouldBe(["CREATE TABLE", "BEGIN", "INSERT 0 1", "57014", "ROLLBACK", "INSERT 0 1"]);
+        calls.Select(_ => client.ReadReply())
+            .Select(static reply => reply.IsError ? reply.Text[^6..^1] : reply["done"]!.Text).ToArray()
+            .ShouldBe(["CREATE TABLE", "BEGIN", "INSERT 0 1", "57014", "ROLLBACK", "INSERT 0 1"]);
         client.ReadReply().Integer.ShouldBe(1);
     }
 
@@ -174,7 +184,8 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     [SystemFact]
     public void A_COPY_that_fails_names_its_line_and_the_connection_goes_on()
     {
-        Psql("", "CREATE TABLE loaded (id int PRIMARY KEY);\nCOPY loaded FROM STDIN;\n1\nx\n3\n\\.\nCOPY loaded FROM STDIN;\n4\n\\.\nSELECT max(id) FROM loaded").ShouldMatch("(?s)COPY 1\n4\n.*line 2");
+        Psql("", "CREATE TABLE loaded (id int PRIMARY KEY);\nCOPY loaded FROM STDIN;\n1\nx\n3\n\\.\n"
+            + "COPY loaded FROM STDIN;\n4\n\\.\nSELECT max(id) FROM loaded").ShouldMatch("(?s)COPY 1\n4\n.*line 2");
     }
 
     [SystemTheory]
@@ -204,14 +215,14 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         return connection;
     }
 
-    /// <summary>What it prints, and then its errors.</summary>
+    /// <summary>Runs psql, and returns its stdout followed by its stderr.</summary>
     private string Psql(string options, string script)
     {
         ToolResult result = Tool.RunWithInput(script + "\n", "psql", "-XAtw", $"host=127.0.0.1 port={shared.Port} user=default {options}");
         return (result.Output + result.Errors).Trim();
     }
 
-    /// <summary>All that the node says to some bytes before it closes.</summary>
+    /// <summary>Sends raw bytes, and returns everything that the node sends before it closes the connection.</summary>
     private string Raw(string hexadecimal)
     {
         using var client = new TcpClient("127.0.0.1", shared.Port) { ReceiveTimeout = (int)Wait.Patience.TotalMilliseconds };
@@ -220,15 +231,18 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         return reader.ReadToEnd();
     }
 
-    /// <summary>The id of the client whose long statement runs.</summary>
+    /// <summary>Waits until the endless statement is running, and returns its client's ID.</summary>
     private string Running()
     {
         RespValue? found = null;
-        Wait.Until("the statement", () => (found = _admin.Call("TORC.QUERIES").Items.FirstOrDefault(static running => running["statement"]!.Text == Endless)) is not null);
+        Wait.Until("the statement", () => (found = _admin.Call("TORC.QUERIES").Items
+            .FirstOrDefault(static running => running["statement"]!.Text == Endless)) is not null);
         return $"{found!["client"]!.Integer}";
     }
 
-    private void WaitForNoSql() => Wait.Until("the end of all SQL", () => _admin.Call("TORC.QUERIES").Items.Count == 0 && !_admin.Text("CLIENT", "LIST")!.Contains("lib-name=sql", StringComparison.Ordinal));
+    private void WaitForNoSql() => Wait.Until("the end of all SQL",
+        () => _admin.Call("TORC.QUERIES").Items.Count == 0
+        && !_admin.Text("CLIENT", "LIST")!.Contains("lib-name=sql", StringComparison.Ordinal));
 
     private Changed With(string name, string value)
     {

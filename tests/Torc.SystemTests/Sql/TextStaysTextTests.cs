@@ -5,7 +5,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Sql;
 
-/// <summary>A user's text passes PostgreSQL's syntax, SQLite's, paths of JSON, patterns of keys and the index. None of them may read it as its own.</summary>
+/// <summary>
+/// Tests against injection. User text passes through PostgreSQL syntax, SQLite syntax, JSON paths, key patterns and
+/// index queries, and none of them may interpret it as syntax.
+/// </summary>
 [Collection(SqlClusterTests.Name)]
 public sealed class TextStaysTextTests(SqlCluster shared)
 {
@@ -13,7 +16,8 @@ public sealed class TextStaysTextTests(SqlCluster shared)
 
     private static readonly string[] Texts =
     [
-        All, "'", "''", "\"", "\\", "\\N", "\\.", "' OR '1'='1", "; SELECT 1", "--", "/*", "a\nb\r\tc", "*", "%", "_", "a*", "a,b", "a", "A", " a ", "", "} | @body:{*", "$.a[0]", "NULL", "é🙂",
+        All, "'", "''", "\"", "\\", "\\N", "\\.", "' OR '1'='1", "; SELECT 1", "--", "/*", "a\nb\r\tc", "*", "%",
+        "_", "a*", "a,b", "a", "A", " a ", "", "} | @body:{*", "$.a[0]", "NULL", "é🙂",
     ];
 
     [SystemTheory]
@@ -31,9 +35,12 @@ public sealed class TextStaysTextTests(SqlCluster shared)
             string pattern = text.Replace("\\", "\\\\").Replace("%", "\\%").Replace("_", "\\_");
             Run(door, $"SELECT * FROM {table} WHERE id = $1", text).ShouldBe([text, text, text]);
             Run(door, $"SELECT id FROM {table} WHERE body = {Literal(text)}").ShouldBe([text]);
-            Run(door, $"SELECT id FROM {table} WHERE literal IN ($1, 'none') AND body = E{Literal(text.Replace("\\", "\\\\"))} AND id = $q${text}$q$", text).ShouldBe([text]);
-            Run(door, $"SELECT id FROM {table} WHERE body LIKE $1", pattern + "%").ShouldBe(Texts.Where(other => other.StartsWith(text, StringComparison.Ordinal)), ignoreOrder: true);
-            Run(door, $"SELECT id FROM {table} WHERE id LIKE {Literal($"%{pattern}%")}").ShouldBe(Texts.Where(other => other.Contains(text, StringComparison.Ordinal)), ignoreOrder: true);
+            Run(door, $"SELECT id FROM {table} WHERE literal IN ($1, 'none') "
+                + $"AND body = E{Literal(text.Replace("\\", "\\\\"))} AND id = $q${text}$q$", text).ShouldBe([text]);
+            Run(door, $"SELECT id FROM {table} WHERE body LIKE $1", pattern + "%")
+                .ShouldBe(Texts.Where(other => other.StartsWith(text, StringComparison.Ordinal)), ignoreOrder: true);
+            Run(door, $"SELECT id FROM {table} WHERE id LIKE {Literal($"%{pattern}%")}")
+                .ShouldBe(Texts.Where(other => other.Contains(text, StringComparison.Ordinal)), ignoreOrder: true);
         }
 
         Run(door, $"UPDATE {table} SET body = body || $1 WHERE literal = $1 RETURNING body", All).ShouldBe([All + All]);
@@ -56,10 +63,13 @@ public sealed class TextStaysTextTests(SqlCluster shared)
         Run(door, $"INSERT INTO {table} (id) VALUES ('one')");
         Run(door, $"INSERT INTO {table} (id, {column}) VALUES ('two', 'other')");
 
-        Run(door, $"WITH {column} AS (SELECT {column}, id AS {table} FROM {table} WHERE {table}.{column} = $1) SELECT {table}, {column} FROM {column} ORDER BY {table}", All).ShouldBe(["one", All]);
+        Run(door,
+            $"WITH {column} AS (SELECT {column}, id AS {table} FROM {table} WHERE {table}.{column} = $1) "
+            + $"SELECT {table}, {column} FROM {column} ORDER BY {table}", All).ShouldBe(["one", All]);
         client.Text("HGET", prefix + "one", All).ShouldBe(All);
         Run(door, $"SELECT {column} FROM {Name(prefix + "*")} GROUP BY {column} ORDER BY 1").ShouldBe(["other", All]);
-        Run(door, "SELECT column_name, column_default FROM information_schema.columns WHERE table_name = $1 AND ordinal_position = 2", name).ShouldBe([All, Literal(All)]);
+        Run(door, "SELECT column_name, column_default FROM information_schema.columns "
+            + "WHERE table_name = $1 AND ordinal_position = 2", name).ShouldBe([All, Literal(All)]);
         Run(door, "SELECT quote_ident($1)::regclass::text, set_config('application_name', $1, true)", name).ShouldBe([table, name]);
         shared.Psql(1, $"\\d {door}x*").ShouldContain($"search ({column})");
         Run(door, $"DROP TABLE {table}");
@@ -74,7 +84,9 @@ public sealed class TextStaysTextTests(SqlCluster shared)
         using NpgsqlConnection connection = shared.Open(0);
         foreach (string table in (string[])["first", "second"])
             Run("port", $"CREATE TABLE {table}_{format} (body text PRIMARY KEY)");
-        string given = string.Concat(Texts.Select(text => format == "csv" ? Name(text) + "\n" : text.Replace("\\", "\\\\").Replace("\n", "\\n").Replace("\r", "\\r").Replace("\t", "\\t") + "\n"));
+        string given = string.Concat(Texts.Select(text => format == "csv"
+            ? Name(text) + "\n"
+            : text.Replace("\\", "\\\\").Replace("\n", "\\n").Replace("\r", "\\r").Replace("\t", "\\t") + "\n"));
 
         CopyIn("first", given);
         string taken;
@@ -95,7 +107,7 @@ public sealed class TextStaysTextTests(SqlCluster shared)
 
     private static string Name(string text) => $"\"{text.Replace("\"", "\"\"")}\"";
 
-    /// <summary>The values of all rows, through the PostgreSQL port or through TORC.SQL.</summary>
+    /// <summary>Runs a statement through the PostgreSQL port or TORC.SQL, and returns the values of all rows.</summary>
     private List<string?> Run(string door, string statement, params string[] parameters)
     {
         if (door == "command")

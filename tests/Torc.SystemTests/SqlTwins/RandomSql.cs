@@ -3,22 +3,35 @@ using System.Text.RegularExpressions;
 
 namespace Torc.SystemTests.SqlTwins;
 
-/// <summary>Draws statements from a grammar. Those of <see cref="SqlGrammar"/> use three similar tables.</summary>
+/// <summary>
+/// Generates random statements from templates. <see cref="SqlGrammar"/> explains the notation, and its statements use
+/// the three tables defined here.
+/// </summary>
 internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> rules)
 {
     private const int DepthMax = 2;
-    private static readonly (string Name, int Rows, string Options)[] Tables = [("sales", 120, ""), ("docs", 40, " WITH (prefix = 'doc:', type = 'json')"), ("shops", 12, " WITH (prefix = 'shop:')")];
+    private static readonly (string Name, int Rows, string Options)[] Tables =
+    [
+        ("sales", 120, ""),
+        ("docs", 40, " WITH (prefix = 'doc:', type = 'json')"),
+        ("shops", 12, " WITH (prefix = 'shop:')")
+    ];
 
     private readonly Random _random = new(seed);
 
     internal static IEnumerable<string> Definitions(bool isTorc) => Tables.Select(table =>
-        $"CREATE TABLE {table.Name} (id integer PRIMARY KEY, grp integer, qty bigint, price numeric(10, 2), ratio double precision, name text, tag varchar(8) DEFAULT 'red', " +
+        $"CREATE TABLE {table.Name} (id integer PRIMARY KEY, grp integer, qty bigint, price numeric(10, 2), " +
+        $"ratio double precision, name text, tag varchar(8) DEFAULT 'red', " +
         $"note text{(isTorc ? " NOINDEX" : "")}, ok boolean, day date, at timestamp, doc jsonb){(isTorc ? table.Options : "")}");
 
-    /// <summary>Rows, then every form of a query in each round with changes behind them, then mistakes, and at last all that is left.</summary>
+    /// <summary>
+    /// Returns the statements of a run: the initial inserts, rounds of all query and write templates, the invalid
+    /// statements, and a final read of every table.
+    /// </summary>
     internal IEnumerable<string> Statements(int rounds) =>
     [
-        .. Tables.Select(table => $"INSERT INTO {table.Name} VALUES {string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Draw($"({id}, {{row}})")))}"),
+        .. Tables.Select(table => $"INSERT INTO {table.Name} VALUES " +
+            $"{string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Draw($"({id}, {{row}})")))}"),
         .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Changes)).Concat(SqlGrammar.Mistakes).Select(Draw),
         .. Tables.Select(static table => $"SELECT * FROM {table.Name}"),
     ];

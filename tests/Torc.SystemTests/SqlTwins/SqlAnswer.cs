@@ -3,8 +3,10 @@ using Npgsql;
 
 namespace Torc.SystemTests.SqlTwins;
 
-/// <summary>What a server made of a statement.</summary>
-/// <param name="Head">The code of its error; else the names and types of its columns, and how many rows it changed.</param>
+/// <summary>A server's result for a statement, in a form that can be compared.</summary>
+/// <param name="Head">
+/// The SQLSTATE of an error, or else the column names and types and the number of affected rows.
+/// </param>
 internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Error = null)
 {
     private const double Tolerance = 5e-13;
@@ -14,7 +16,7 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
     internal static SqlAnswer Exact(NpgsqlConnection connection, string statement) =>
         Of(connection, statement, isText: true, static (reader, column) => reader.GetString(column));
 
-    /// <param name="isText">Values come as text, else in binary.</param>
+    /// <param name="isText">Whether to request values in text format instead of binary.</param>
     internal static SqlAnswer Of(
         NpgsqlConnection connection, string statement, bool isText, Func<NpgsqlDataReader, int, object>? read = null)
     {
@@ -41,7 +43,7 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         }
     }
 
-    /// <summary>Null: there is none.</summary>
+    /// <summary>Describes how this result differs from the expected result, or returns null if they match.</summary>
     internal string? DifferenceTo(SqlAnswer expected, bool isOrdered)
     {
         if (Head != expected.Head)
@@ -49,7 +51,8 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         List<object?[]> surplus = [.. Rows], missing = [];
         foreach (object?[] row in expected.Rows)
         {
-            int place = surplus.FindIndex(0, isOrdered ? Math.Min(1, surplus.Count) : surplus.Count, own => own.Zip(row, AreEqual).All(static isEqual => isEqual));
+            int place = surplus.FindIndex(0, isOrdered ? Math.Min(1, surplus.Count) : surplus.Count,
+                own => own.Zip(row, AreEqual).All(static isEqual => isEqual));
             if (place < 0)
                 missing.Add(row);
             else
@@ -62,7 +65,10 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         ? Convert.ToDouble(reader.GetValue(column), CultureInfo.InvariantCulture)
         : reader.GetValue(column) switch { DateTime time => time.ToString("O"), var value => value };
 
-    private static bool AreEqual(object? own, object? other) => Equals(own, other) || (own is double one && other is double two && Math.Abs(one - two) <= Tolerance * Math.Abs(two));
+    private static bool AreEqual(object? own, object? other) => Equals(own, other)
+        || (own is double one && other is double two && Math.Abs(one - two) <= Tolerance * Math.Abs(two));
 
-    private static string First(List<object?[]> rows) => $"[{rows.Select(static row => string.Join('|', row.Select(static value => value ?? "NULL"))).Order(StringComparer.Ordinal).FirstOrDefault()}]";
+    private static string First(List<object?[]> rows) =>
+        $"[{rows.Select(static row => string.Join('|', row.Select(static value => value ?? "NULL")))
+            .Order(StringComparer.Ordinal).FirstOrDefault()}]";
 }

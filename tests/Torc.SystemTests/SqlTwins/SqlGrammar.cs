@@ -1,9 +1,9 @@
 namespace Torc.SystemTests.SqlTwins;
 
 /// <summary>
-/// Forms of statements, one a line. <c>{int}</c> stands for a form of that rule over the table called a, <c>{int:ab}</c> for one over a and b, <c>§</c> for one
-/// of those names, and <c>«x;y»</c> for x or y; <c>{int?}</c> may be NULL.
-/// A statement that ends with <c>--ordered</c> has only one right order.
+/// Templates for random SQL statements, one per line. <c>{int}</c> expands the rule "int" using the table alias a, and
+/// <c>{int:ab}</c> using the aliases a and b. <c>§</c> becomes one of those aliases, <c>«x;y»</c> becomes x or y, and
+/// <c>{int?}</c> may become NULL. If a statement ends with <c>--ordered</c>, the order of its rows is compared too.
 /// </summary>
 internal static class SqlGrammar
 {
@@ -57,7 +57,7 @@ internal static class SqlGrammar
         SELECT a.id, e FROM {table} a, «jsonb_array_elements;jsonb_array_elements_text»(a.doc->'list') e
         """);
 
-    /// <summary>They change few rows each, so that later queries still find some.</summary>
+    /// <summary>Write statements. Each affects only a few rows, so that later queries still return results.</summary>
     internal static readonly string[] Changes = Lines("""
         INSERT INTO {table} VALUES («;200 + ;400 + »{key}, {row}), (600 + {key}, {row})
         INSERT INTO {table} (id, name) VALUES ({key}, {text=}) ON CONFLICT «DO NOTHING;(id) DO UPDATE SET name = excluded.name || '!'» RETURNING *
@@ -127,7 +127,8 @@ internal static class SqlGrammar
         ["join"] = "«;;LEFT;LEFT;RIGHT;FULL» JOIN",
         ["link"] = "«a.grp = b.id;a.grp = b.id;a.id = b.grp;a.id = b.id;a.name = b.name;a.day = b.day AND a.ok = b.ok;a.qty = b.price;a.id + 1 = b.id»",
         ["set"] = "«UNION;UNION ALL;INTERSECT;EXCEPT;INTERSECT ALL;EXCEPT ALL»",
-        ["frame"] = "«;;ROWS BETWEEN 2 PRECEDING AND 1 FOLLOWING;ROWS UNBOUNDED PRECEDING;ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING;ROWS BETWEEN 3 PRECEDING AND 1 PRECEDING»",
+        ["frame"] = "«;;ROWS BETWEEN 2 PRECEDING AND 1 FOLLOWING;ROWS UNBOUNDED PRECEDING;"
+            + "ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING;ROWS BETWEEN 3 PRECEDING AND 1 PRECEDING»",
         ["column"] = "§.«grp;qty;price;ratio;name;tag;note;ok;day;at»",
         ["group"] = "§.«grp;tag;ok;note;day;price»",
         ["any"] = "{int}\n{number}\n{real}\n{text}\n{bool}\n{date}\n{time}",
@@ -248,8 +249,12 @@ internal static class SqlGrammar
         ["json"] = "({json} -> «'list';'inner';'s';0;-1»)\nto_jsonb(§.«qty;name;ok;day;at;ratio»)\njsonb_build_object('k', {int}, 'a', {text})\njsonb_build_array({bool}, {json})",
     };
 
-    /// <summary>A rule with = behind its name gives constants, one with a dot columns; they end an expression.</summary>
-    internal static readonly Dictionary<string, string[]> Rules = Clauses.Concat(Numbers).Concat(OtherValues).ToDictionary(static rule => rule.Key, static rule => Lines(rule.Value));
+    /// <summary>
+    /// All rules by name. A rule whose name ends with "=" produces constants, and one that ends with "." produces
+    /// columns. These are the leaves of an expression.
+    /// </summary>
+    internal static readonly Dictionary<string, string[]> Rules = Clauses.Concat(Numbers).Concat(OtherValues)
+        .ToDictionary(static rule => rule.Key, static rule => Lines(rule.Value));
 
     private static string[] Lines(string text) => text.Split('\n');
 }

@@ -4,7 +4,10 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.SqlTwins;
 
-/// <summary>Generated statements give on three nodes what they give on PostgreSQL: names, types and values, numbers to 13 digits, and the codes of errors.</summary>
+/// <summary>
+/// Compares generated statements on three Torc nodes and on PostgreSQL: column names, types, values (numbers to 13
+/// digits) and error codes.
+/// </summary>
 public sealed class SqlTwinTests
 {
     private const int Rounds = 8, QueriesWithRowsMin = 300, DifferencesShownMax = 100;
@@ -23,7 +26,9 @@ public sealed class SqlTwinTests
             SqlAnswer.Of(one, own, isText: true).Error.ShouldBeNull();
             SqlAnswer.Of(twin, other, isText: true).Error.ShouldBeNull();
         }
-        Wait.Until("all nodes to know the tables", () => nodes.All(static node => SqlAnswer.Of(node, "SELECT 1 FROM sales, docs, shops", isText: true).Error is null));
+        Wait.Until("all nodes to know the tables",
+            () => nodes.All(static node =>
+            SqlAnswer.Of(node, "SELECT 1 FROM sales, docs, shops", isText: true).Error is null));
         List<string> differences = [];
         int withRows = 0;
 
@@ -32,11 +37,13 @@ public sealed class SqlTwinTests
             bool isText = number % 2 == 0;
             SqlAnswer expected = SqlAnswer.Of(twin, statement, isText);
             withRows += expected.Rows.Count > 0 && expected.Head.EndsWith("-1 changed", StringComparison.Ordinal) ? 1 : 0;
-            if (SqlAnswer.Of(nodes[number % nodes.Length], statement, isText).DifferenceTo(expected, statement.EndsWith(SqlGrammar.Ordered, StringComparison.Ordinal)) is { } difference)
+            if (SqlAnswer.Of(nodes[number % nodes.Length], statement, isText).DifferenceTo(
+                expected, statement.EndsWith(SqlGrammar.Ordered, StringComparison.Ordinal)) is { } difference)
                 differences.Add($"{number}: {statement}\n    gave {difference}");
         }
 
-        Assert.True(differences.Count == 0, $"TORC_SQL_SEED={seed}: {differences.Count} differences\n{string.Join('\n', differences.Take(DifferencesShownMax))}");
+        Assert.True(differences.Count == 0,
+            $"TORC_SQL_SEED={seed}: {differences.Count} differences\n{string.Join('\n', differences.Take(DifferencesShownMax))}");
         withRows.ShouldBeGreaterThanOrEqualTo(QueriesWithRowsMin);
     }
 

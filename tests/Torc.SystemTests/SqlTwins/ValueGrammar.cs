@@ -1,9 +1,9 @@
 namespace Torc.SystemTests.SqlTwins;
 
 /// <summary>
-/// Expressions that aim at the edges of money, times, casts and mixed types, in the notation of
-/// <see cref="SqlGrammar"/>. The operands that SQL may skip, such as those of CASE, are ones that cannot fail,
-/// because PostgreSQL evaluates constants early and would report an error that Torc never reaches.
+/// Templates for edge cases of money, times, casts and mixed types, in the notation of <see cref="SqlGrammar"/>.
+/// Operands that SQL may skip, such as CASE branches, never fail, because PostgreSQL evaluates constants early and
+/// would report an error that Torc never reaches.
 /// </summary>
 internal static class ValueGrammar
 {
@@ -218,8 +218,8 @@ internal static class ValueGrammar
     };
 
     /// <summary>
-    /// Floating-point sums have a fixed order of rows, and averages avoid the huge values whose squares overflow in
-    /// PostgreSQL. Letters are ASCII, because the twin has no locale.
+    /// Further edge cases. Floating-point sums use a fixed row order, and averages avoid huge values whose squares
+    /// overflow in PostgreSQL. Letters are ASCII, because the reference PostgreSQL server has no locale.
     /// </summary>
     private static readonly Dictionary<string, string> Edges = new()
     {

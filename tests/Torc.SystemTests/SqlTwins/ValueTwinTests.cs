@@ -59,7 +59,10 @@ public sealed class ValueTwinTests(ITestOutputHelper output)
         refusals.Count.ShouldBeLessThan((int)(expressions * RefusedShareMax));
     }
 
-    /// <summary>Draws again when Torc refuses a row, for example because a time is beyond the year 9999.</summary>
+    /// <summary>
+    /// Inserts the same random rows into both servers. A row that Torc refuses, for example for a time beyond the year
+    /// 9999, is generated again.
+    /// </summary>
     private static void Fill(NpgsqlConnection torc, NpgsqlConnection twin, RandomSql random)
     {
         foreach (NpgsqlConnection server in new[] { torc, twin })

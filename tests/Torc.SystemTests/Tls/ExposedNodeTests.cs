@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Tls;
 
-/// <summary>A node beyond loopback, in a network of the test's own.</summary>
+/// <summary>Tests a node that listens on a non-loopback address, in a private test network.</summary>
 public sealed class ExposedNodeTests
 {
     [SystemFact(Need.Network)]
@@ -15,7 +15,11 @@ public sealed class ExposedNodeTests
         using var network = new TestNetwork(1);
         using var directory = new TemporaryDirectory();
         string[] options = ["--bind=0.0.0.0", $"--advertise={TestNetwork.AddressOf(0)}", "--storage=memory", "--protected-mode=yes"];
-        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), directory.Path, options) { Host = TestNetwork.AddressOf(0), NetworkNamespace = TestNetwork.NamespaceOf(0) };
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), directory.Path, options)
+        {
+            Host = TestNetwork.AddressOf(0),
+            NetworkNamespace = TestNetwork.NamespaceOf(0)
+        };
         node.Restart();
         Wait.UntilHolds(() => node.Process.Errors.ShouldContain(warning));
         CertificateSet.RunTorc("status", $"--node={node.Host}:{node.HttpPort}").ShouldSucceed().Output.ShouldMatch($"{warning}.*requirepass = ");
@@ -25,7 +29,8 @@ public sealed class ExposedNodeTests
             stranger.IsClosedByNode().ShouldBeTrue();
         }
 
-        Tool.Run("ip", "netns", "exec", node.NetworkNamespace, "redis-cli", "-p", $"{node.Port}", "config", "set", "requirepass", "word").Output.Trim().ShouldBe("OK");
+        Tool.Run("ip", "netns", "exec", node.NetworkNamespace, "redis-cli", "-p", $"{node.Port}",
+            "config", "set", "requirepass", "word").Output.Trim().ShouldBe("OK");
 
         using RespClient client = node.Connect();
         client.Text("AUTH", "word").ShouldBe("OK");

@@ -8,7 +8,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Tls;
 
-/// <summary>The steps of docs/operations/tls.md, while clients of all nodes that run read and write at quorum. One error or wrong answer fails the test.</summary>
+/// <summary>
+/// Follows the steps in docs/operations/tls.md while a client of each running node reads and writes at quorum. Any
+/// error or wrong reply fails the test.
+/// </summary>
 public sealed class TlsChangeTests : IDisposable
 {
     private const int RoundsBetween = 20;
@@ -49,7 +52,8 @@ public sealed class TlsChangeTests : IDisposable
             File.Copy(set.Authority, FileOf(node, "ca"));
             File.Copy(set.CertificateOf(node.Id), FileOf(node, "crt"));
             File.Copy(set.KeyOf(node.Id), FileOf(node, "key"));
-            File.WriteAllLines(FileOf(node, "conf"), ["tls-mode optional", $"tls-cert-file {FileOf(node, "crt")}", $"tls-key-file {FileOf(node, "key")}", $"tls-ca-cert-file {FileOf(node, "ca")}"]);
+            File.WriteAllLines(FileOf(node, "conf"), ["tls-mode optional", $"tls-cert-file {FileOf(node, "crt")}",
+                $"tls-key-file {FileOf(node, "key")}", $"tls-ca-cert-file {FileOf(node, "ca")}"]);
             Restart(node, () => node.RestartWith($"--config={FileOf(node, "conf")}"));
         }
         foreach (TorcNode node in cluster.Nodes)
@@ -61,7 +65,10 @@ public sealed class TlsChangeTests : IDisposable
         }
     }
 
-    /// <summary>Open links would hide a mistake: a node is started again where the two authorities meet, and when the old one is gone.</summary>
+    /// <summary>
+    /// Rotates the CA. Established connections would hide a mistake, so one node is restarted while both CAs are in
+    /// use, and another after the old CA is removed.
+    /// </summary>
     private void ChangeAuthority(TorcCluster cluster, CertificateSet old, CertificateSet next)
     {
         foreach (TorcNode node in cluster.Nodes)
@@ -81,7 +88,7 @@ public sealed class TlsChangeTests : IDisposable
             Wait.UntilHolds(() => node.Get("/metrics").ShouldContain("torc_tls_connections{port=\"peers\",transport=\"tls\"} 2\n"));
     }
 
-    /// <summary>Its own client leaves meanwhile.</summary>
+    /// <summary>Restarts a node. Its client is stopped for the duration of the restart.</summary>
     private void Restart(TorcNode node, Action start)
     {
         _clients.Remove(node.Id, out PoliteClient? own);

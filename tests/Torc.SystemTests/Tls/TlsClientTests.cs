@@ -9,7 +9,7 @@ using static Torc.SystemTests.Tls.CertificateSet;
 
 namespace Torc.SystemTests.Tls;
 
-/// <summary>Two nodes on which every port requires TLS, and clients show certificates.</summary>
+/// <summary>A fixture of two nodes that require TLS on every port, and certificates from their clients.</summary>
 public sealed class TlsCluster : IDisposable
 {
     private readonly Lazy<CertificateSet> _files = new(static () => new CertificateSet());
@@ -17,7 +17,7 @@ public sealed class TlsCluster : IDisposable
 
     internal CertificateSet Files => _files.Value;
 
-    /// <summary>Starts with the first test that asks for it.</summary>
+    /// <summary>The cluster, which starts on first use.</summary>
     internal TorcCluster Cluster => _cluster ?? Start();
 
     public void Dispose()
@@ -29,12 +29,15 @@ public sealed class TlsCluster : IDisposable
 
     private TorcCluster Start()
     {
-        _cluster = TorcCluster.Prepare(2, ["--tls-mode=required", "--tls-auth-clients=yes", "--tls-auth-http=optional", "--replication-factor=2", "--partitions=16", "--durability=os", .. Files.NodeOptions(0)]);
+        _cluster = TorcCluster.Prepare(2, ["--tls-mode=required", "--tls-auth-clients=yes",
+            "--tls-auth-http=optional", "--replication-factor=2", "--partitions=16", "--durability=os",
+            .. Files.NodeOptions(0)]);
         foreach (TorcNode node in _cluster.Nodes)
             node.Start();
         foreach (TorcNode node in _cluster.Nodes)
         {
-            Wait.Until($"node {node.Id} to serve", () => Tool.Run("redis-cli", [.. Files.ClientOptions, "-p", $"{node.Port}", "set", "ready", "yes"]).Output.Trim() == "OK",
+            Wait.Until($"node {node.Id} to serve", () => Tool.Run(
+                "redis-cli", [.. Files.ClientOptions, "-p", $"{node.Port}", "set", "ready", "yes"]).Output.Trim() == "OK",
                 TimeSpan.FromMinutes(2), () => node.Process.Errors);
         }
         return _cluster;
@@ -66,7 +69,9 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
 
     [SystemFact]
     public void Redis_py_is_served() =>
-        Tool.Run(Tool.Python, ["-B", Path.Combine(Tool.Scripts, "python", "over_tls.py"), .. ScriptArguments, $"{First.HttpPort}"]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+        Tool.Run(Tool.Python,
+            ["-B", Path.Combine(Tool.Scripts, "python", "over_tls.py"), .. ScriptArguments, $"{First.HttpPort}"])
+            .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
     public void Ioredis_is_served() =>
@@ -92,10 +97,12 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     {
         string clients = $"127.0.0.1:{First.Port}";
         RunTorc(["cli", .. Files.ClientOptions, "-p", $"{First.HttpPort}", "echo", "hello"]).ShouldSucceed().Output.Trim().ShouldBe("hello");
-        Wait.UntilHolds(() => RunTorc(["status", "--node", clients, .. Files.ClientOptions]).ShouldSucceed().Output.ShouldMatch(@"(?s)( required +required +required +0 +0 .*){2}"));
+        Wait.UntilHolds(() => RunTorc(["status", "--node", clients, .. Files.ClientOptions]).ShouldSucceed().Output
+            .ShouldMatch(@"(?s)( required +required +required +0 +0 .*){2}"));
         RunTorc(["repair", "--node", clients, .. Files.ClientOptions]).ShouldSucceed();
         RunTorc(["weight", "0", "200", "--plan", "--at", $"127.0.0.1:{Second.HttpPort}", .. Files.ClientOptions]).ShouldSucceed().Output.ShouldContain("Plan:");
-        ToolResult bench = RunTorc(["bench", "--targets", clients, "--connections=4", "--pipeline=16", "--keys=100", "--value-bytes=3000", "--requests=2000", "--json", .. Files.ClientOptions]);
+        ToolResult bench = RunTorc(["bench", "--targets", clients, "--connections=4", "--pipeline=16", "--keys=100",
+            "--value-bytes=3000", "--requests=2000", "--json", .. Files.ClientOptions]);
         JsonElement figures = JsonDocument.Parse(bench.ShouldSucceed().Output).RootElement;
         figures.GetProperty("operations").GetInt64().ShouldBe(2000);
         figures.GetProperty("errors").EnumerateObject().ShouldBeEmpty();
@@ -124,14 +131,17 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
         void Configure(string user, string overHttp, string password)
         {
             foreach (TorcNode node in shared.Cluster.Nodes)
-                Ask(node, [.. asNode, "-a", "word"], "config", "set", "tls-auth-clients-user", user, "http-auth", overHttp, "requirepass", password).ShouldBe("OK");
+                Ask(node, [.. asNode, "-a", "word"], "config", "set", "tls-auth-clients-user", user,
+                    "http-auth", overHttp, "requirepass", password).ShouldBe("OK");
         }
 
         void AllAreUp(string[] options) => Wait.UntilHolds(() =>
-            JsonElement.Parse(RunTorc(["status", "--json", "--node", $"127.0.0.1:{First.HttpPort}", .. options]).ShouldSucceed().Output).GetProperty("nodes").EnumerateArray()
+            JsonElement.Parse(RunTorc(["status", "--json", "--node", $"127.0.0.1:{First.HttpPort}", .. options])
+                .ShouldSucceed().Output).GetProperty("nodes").EnumerateArray()
                 .Select(static node => node.GetProperty("state").GetString()).ShouldBe(["up", "up"]));
 
-        static string Ask(TorcNode node, string[] options, params string[] command) => Tool.Run("redis-cli", [.. options, "-p", $"{node.Port}", .. command]).Output.Trim();
+        static string Ask(TorcNode node, string[] options, params string[] command) =>
+            Tool.Run("redis-cli", [.. options, "-p", $"{node.Port}", .. command]).Output.Trim();
     }
 
     [SystemFact]
@@ -139,10 +149,16 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(TorcCluster.PortsPerNode);
-        using TorcProcess dev = TorcProcess.Start("dev", "--tls", "--nodes=1", $"--port={port}", $"--peer-port={port + 1}", $"--http-port={port + 2}", $"--cluster-port={port + 3}", $"--data={root.Path}");
-        Wait.Until("its advice", () => dev.HasExited || dev.Output.Contains("Ctrl-C stops", StringComparison.Ordinal), TimeSpan.FromMinutes(2), () => dev.Output + dev.Errors);
+        using TorcProcess dev = TorcProcess.Start("dev", "--tls", "--nodes=1", $"--port={port}",
+            $"--peer-port={port + 1}", $"--http-port={port + 2}", $"--cluster-port={port + 3}",
+            $"--data={root.Path}");
+        Wait.Until("the example commands",
+            () => dev.HasExited || dev.Output.Contains("Ctrl-C stops", StringComparison.Ordinal),
+            TimeSpan.FromMinutes(2), () => dev.Output + dev.Errors);
 
-        string line = dev.Output.Split('\n').Where(static line => line.EndsWith(" set hello world", StringComparison.Ordinal)).ShouldHaveSingleItem(dev.Output + dev.Errors);
+        string line = dev.Output.Split('\n')
+            .Where(static line => line.EndsWith(" set hello world", StringComparison.Ordinal))
+            .ShouldHaveSingleItem(dev.Output + dev.Errors);
         line.ShouldContain("--tls");
         Tool.Run("sh", "-c", line).ShouldSucceed().Output.Trim().ShouldBe("OK");
         dev.Stop().ShouldBe(ExitCode.Done);
@@ -156,7 +172,8 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
         Fails(ExitCode.NoConnection, "which is not among those of the system", "cli", "--tls", "-p", $"{First.Port}", "ping");
         Fails(ExitCode.Failed, "requires TLS", "status", "--node", $"127.0.0.1:{First.Port}");
         Fails(ExitCode.Failed, "requires a client certificate", "progress", "--at", $"127.0.0.1:{First.Port}", "--cacert", Files.Authority);
-        Fails(ExitCode.Usage, "does not match the certificate", "serve", "--storage=memory", "--tls-clients=required", $"--tls-cert-file={Files.CertificateOf(0)}", $"--tls-key-file={Files.KeyOf(1)}");
+        Fails(ExitCode.Usage, "does not match the certificate", "serve", "--storage=memory", "--tls-clients=required",
+            $"--tls-cert-file={Files.CertificateOf(0)}", $"--tls-key-file={Files.KeyOf(1)}");
 
         static void Fails(int code, string cause, params string[] arguments)
         {

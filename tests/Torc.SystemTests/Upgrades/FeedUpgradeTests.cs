@@ -6,7 +6,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Upgrades;
 
-/// <summary>Feeds become available at the end of an upgrade, and keep their consumers through the next one.</summary>
+/// <summary>
+/// Change feeds become available when an upgrade completes, and their consumer groups survive a later rolling restart.
+/// </summary>
 public sealed class FeedUpgradeTests
 {
     private const string Stream = "__feed__:counts:0";

@@ -8,8 +8,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
-/// What c23edd0 stored opens whole in every later version. The archive has the data directory of a node that was alone and those of three; the last of these was killed.
-/// In each, 200 keys were written, and then treated by the last digit of their number.
+/// Tests that data written by the first release (commit c23edd0) is still fully readable. The archive has the data
+/// directories of a single node and of a three-node cluster whose last node was killed. Each has 200 keys, which were
+/// then overwritten, deleted or otherwise changed according to the last digit of their number.
 /// </summary>
 public sealed class FirstReleaseTests
 {
@@ -26,7 +27,8 @@ public sealed class FirstReleaseTests
         using (var unpacked = new GZipStream(File.OpenRead(Archive), CompressionMode.Decompress))
             TarFile.ExtractToDirectory(unpacked, root.Path, overwriteFiles: false);
         int[] ports = [.. directories.Select(static _ => FreePorts.Take(TorcCluster.PortsPerNode))];
-        string firstNodes = $"--first-nodes={string.Join(',', ports.Select(static port => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port + 1}")))}";
+        string firstNodes = $"--first-nodes={string.Join(',', ports.Select(
+            static port => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port + 1}")))}";
         TorcNode[] nodes = [.. directories.Select((directory, id) => new TorcNode(id, ports[id], root.Sub(directory), [firstNodes]))];
         try
         {
@@ -58,7 +60,7 @@ public sealed class FirstReleaseTests
     private static string? ValueOf(int key) => (key % 10) switch
     {
         1 => $"again-{key}",
-        2 or 4 => null, // deleted; expired
+        2 or 4 => null, // 2 was deleted, and 4 has expired.
         5 => $"value-{key}{new string('+', 300)}",
         6 => $"{key + 1_000}",
         _ => $"value-{key}",

@@ -24,9 +24,13 @@ internal sealed class Fixture : IDisposable
 
     internal JsonElement Expected { get; }
 
+    /// <summary>Returns the full path of an entry in the unpacked archive.</summary>
     internal string Sub(string path) => _root.Sub(path);
 
-    /// <summary>A node that is started with this count opens the released logs in place, on any machine.</summary>
+    /// <summary>
+    /// Returns the number of shards in a data directory. With this count, a node opens the old logs without resharding
+    /// them, whatever the machine's CPU count.
+    /// </summary>
     internal int ShardsOf(string directory) => Directory.GetDirectories(Sub(directory), "shard-*").Length;
 
     /// <summary>Starts the current build on the directories <c>node-0</c> to <c>node-2</c> of a folder.</summary>

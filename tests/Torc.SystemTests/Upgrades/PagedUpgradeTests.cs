@@ -8,15 +8,17 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Upgrades;
 
-/// <summary>Collections that the third release has stored in chunks are paged after an upgrade.</summary>
+/// <summary>
+/// Collections that the third release stored in chunks become paged (read from disk on demand) after an upgrade.
+/// </summary>
 public sealed class PagedUpgradeTests(ITestOutputHelper output)
 {
-    /// <summary>Each collection has more than the 4 MB from which a value is stored in chunks.</summary>
+    /// <summary>Each collection exceeds 4 MB, the size above which a value is stored in chunks.</summary>
     private const int Elements = 25_000, ElementBytes = 200, Samples = 700_000;
 
     private const int BatchElements = 1_000, CountsBetween = 20;
 
-    /// <summary>These clients change the large collections, and check their own counts.</summary>
+    /// <summary>Counters inside the large collections, which background clients increment and verify.</summary>
     private static readonly Counting[] Loads =
     [
         new(["HINCRBY", "hash", "count", "1"], ["HGET", "hash", "count"]),

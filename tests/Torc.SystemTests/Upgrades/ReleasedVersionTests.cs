@@ -8,8 +8,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
-/// Nodes of the released version, built from the repository's history, are replaced by nodes of this one while clients work. Both work together at the released one's level; what
-/// came since is there when the last of them is gone.
+/// Upgrades a cluster from the first release, built from the repository's history, while clients use it. Old and new
+/// nodes work together at the old cluster level (feature version), and newer features become available after the last
+/// node is upgraded.
 /// </summary>
 public sealed class ReleasedVersionTests(ITestOutputHelper output)
 {
@@ -45,7 +46,8 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
             Array.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to reach the newest level", () => node.Level == ClusterLevel.Newest));
             client.WaitForMore(CountsBetween);
             Wait.UntilHolds(client.Finish);
-            Figures.Report(output, $"three nodes of the released version replaced: {client.Acknowledged} counts acknowledged, {client.Unanswered} unanswered by a node that ended");
+            Figures.Report(output, $"three nodes upgraded from the first release: {client.Acknowledged} increments "
+                + $"acknowledged, {client.Unanswered} unanswered by a stopping node");
         }
         Array.ForEach(cluster.Nodes, before.Check);
         CountWhileOneRestarts(cluster);
@@ -54,7 +56,10 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         RefusesEncryptedDirectory(cluster[0], released);
     }
 
-    /// <summary>It knows nothing of keys, and would find every segment missing.</summary>
+    /// <summary>
+    /// The old release must refuse an encrypted directory, because it does not support encryption and would consider
+    /// every segment missing.
+    /// </summary>
     private static void RefusesEncryptedDirectory(TorcNode node, ReleasedBuild released)
     {
         node.StopCleanly();
@@ -66,14 +71,17 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         old.Process.Errors.ShouldContain("it has data format 3");
     }
 
-    /// <summary>Nodes of the released version could not store them.</summary>
+    /// <summary>Collections must be refused during the upgrade, because the old nodes could not store them.</summary>
     private static void RefusesCollections(TorcNode node)
     {
         using RespClient client = node.Connect();
         client.Call("HSET", "hash", "field", "value").Text.ShouldStartWith("ERR 'hset' requires cluster level 5, but the cluster is at level 3");
     }
 
-    /// <summary>While the cluster has its level the released version can still open what this one wrote; large values that were changed in part, too.</summary>
+    /// <summary>
+    /// Downgrades a node and upgrades it again. Until the cluster level rises, the old release must be able to read the
+    /// new version's files, including partially updated large values.
+    /// </summary>
     private static void GoBack(TorcNode node, ReleasedBuild released)
     {
         string value = new('v', 2_000);
@@ -96,7 +104,10 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         node.Restart();
     }
 
-    /// <summary>Exact changes: each number is given once, although the nodes cannot agree on who coordinates while one of them stops and starts.</summary>
+    /// <summary>
+    /// Checks that INCR is atomic after the upgrade: each value is returned once, even though the nodes disagree about
+    /// the coordinator during a restart.
+    /// </summary>
     private static void CountWhileOneRestarts(TorcCluster cluster)
     {
         var numbers = new ConcurrentBag<string?>();
@@ -105,7 +116,8 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         cluster[0].StopCleanly();
         cluster[0].Restart();
         Task.WaitAll(clients);
-        numbers.Order(StringComparer.Ordinal).ShouldBe(Enumerable.Range(1, CountsOfEach * others.Length).Select(static number => $"{number}").Order(StringComparer.Ordinal));
+        numbers.Order(StringComparer.Ordinal).ShouldBe(Enumerable.Range(1, CountsOfEach * others.Length)
+            .Select(static number => $"{number}").Order(StringComparer.Ordinal));
 
         using RespClient one = cluster[0].Connect(), other = cluster[1].Connect();
         one.Text("TORC.REQUEST", "once", "INCR", "named").ShouldBe("1");

@@ -6,14 +6,15 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
-/// Nodes are stopped and started with the newest level, one by one, under load. The nodes of two levels work together; the cluster rises to the newest one when the
-/// last node agrees, and then takes none that does not.
+/// Simulates a rolling upgrade under load, by restarting each node without its <c>--level-max</c> cap. Capped and
+/// uncapped nodes work together. The cluster level (feature version) rises when the last node supports it, and never
+/// drops again.
 /// </summary>
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private const string Older = "--level-max=2";
     private const int Newest = ClusterLevel.Newest;
-    private const int Stops = 3; // of four: the last one stays with the clients
+    private const int Stops = 3; // The fourth node stays up to serve the clients.
     private const int WritesBetween = 1_000;
     private const int RestMs = 2;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -25,7 +26,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         using TorcCluster cluster = TorcCluster.Start(4, Older);
         cluster[0].Level.ShouldBe(2);
         TorcNode stays = cluster[3];
-        var totals = new LoadTotals { MayReadOldValues = true }; // hints of the moments when a node was away
+        // Reads may be stale until the hints for a restarted node have been delivered.
+        var totals = new LoadTotals { MayReadOldValues = true };
         LoadWorker[] workers = [.. Enumerable.Range(0, 2).Select(number => new LoadWorker(number, stays, totals, seed) { RestMs = RestMs })];
         foreach (LoadWorker worker in workers)
             worker.Start();
@@ -37,7 +39,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
                 node.StopCleanly();
                 node.RestartWithout(Older);
                 totals.WaitForMore(WritesBetween, Patience);
-                node.Level.ShouldBe(2, "node 3 does not agree yet");
+                node.Level.ShouldBe(2, "node 3 is still capped");
             }
         }
         finally
@@ -47,7 +49,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         }
         totals.Problem.ShouldBeNull($"seed {seed}");
         totals.Refused.ShouldBe(0, $"seed {seed}");
-        totals.Unknown.ShouldBe(0, $"a node that stops answers what it coordinates for others first, seed {seed}");
+        totals.Unknown.ShouldBe(0, $"a stopping node first finishes the requests that it coordinates, seed {seed}");
         stays.StopCleanly();
         stays.RestartWithout(Older);
         foreach (TorcNode node in cluster.Nodes)
@@ -55,7 +57,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         Wait.UntilHolds(() => ReadBack.Through(cluster[0], workers).Problems.ShouldBeEmpty($"seed {seed}"), Patience);
         Figures.Report(output, $"rolling upgrade of four nodes, seed {seed}: {totals.Acknowledged} writes acknowledged, none refused, none unknown");
 
-        // A member keeps to its cluster's level, whatever it is told; who is none has to agree.
+        // An existing member keeps the cluster's level despite --level-max. Only a joining node must allow that level.
         cluster[1].StopCleanly();
         cluster[1].RestartWith(Older);
         cluster[1].Level.ShouldBe(Newest);

@@ -6,7 +6,10 @@ using Torc.SystemTests.SqlTwins;
 
 namespace Torc.SystemTests.Upgrades;
 
-/// <summary>SQL gives exact answers or an error while one node still runs 5bbd9a3a, and after its upgrade.</summary>
+/// <summary>
+/// SQL gives exact answers or an error while one node still runs the second release (commit 5bbd9a3a), and after that
+/// node's upgrade.
+/// </summary>
 public sealed class SqlUpgradeTests
 {
     private const int Nodes = 3, Old = 0, New = 1;

@@ -11,12 +11,17 @@ namespace Torc.SystemTests.Upgrades;
 /// <summary>A running cluster of a release is upgraded node by node, while clients use old and new nodes.</summary>
 public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
 {
-    /// <summary>Counting is much slower while the clients of the transactions keep the nodes busy.</summary>
+    /// <summary>
+    /// The increments to wait for at each step. Fewer are required alongside the transaction workload, which slows them
+    /// down considerably.
+    /// </summary>
     private const int CountsBetween = 50, CountsBesideTransactions = 6;
 
     private const string CountBoth = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
 
-    /// <summary>A string, collections, and scripts within one partition and across two.</summary>
+    /// <summary>
+    /// Counters implemented with a string, with collections, and with scripts on one partition and on two.
+    /// </summary>
     private static readonly Counting[] Loads =
     [
         Counting.ByIncrement,

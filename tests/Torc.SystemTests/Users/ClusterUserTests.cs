@@ -9,7 +9,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Users;
 
-/// <summary>Users of real nodes: through kills, over HTTP, in files and in the audit.</summary>
+/// <summary>
+/// Tests ACL users on real nodes: persistence across kills, HTTP authentication, ACL files and the audit log.
+/// </summary>
 public sealed class ClusterUserTests
 {
     private const string Password = "hunter2";
@@ -27,11 +29,15 @@ public sealed class ClusterUserTests
         cluster.KillAll();
         cluster.StartAll();
 
-        using ConnectionMultiplexer shop = ConnectionMultiplexer.Connect($"127.0.0.1:{cluster[1].Port},user=shop,password={Password},syncTimeout=20000,connectTimeout=20000");
+        using ConnectionMultiplexer shop = ConnectionMultiplexer.Connect(
+            $"127.0.0.1:{cluster[1].Port},user=shop,password={Password},syncTimeout=20000,connectTimeout=20000");
         shop.GetDatabase().StringSet("shop:1", "apples").ShouldBeTrue();
         Should.Throw<RedisException>(() => shop.GetDatabase().StringGet("bank:1")).Message.ShouldContain("NOPERM");
-        string script = $"import redis; nodes = [redis.Redis(port=port, username='root', password='{Password}', decode_responses=True) for port in [{string.Join(',', cluster.Nodes.Select(static node => node.Port))}]]; "
-            + "print(nodes[0].acl_getuser('shop')['keys'], [e['client-info']['user'] for r in nodes for e in r.acl_log(100) if e['object'] == 'bank:1'], nodes[0].get('shop:1'))";
+        string script = $"import redis; nodes = [redis.Redis(port=port, username='root', password='{Password}', "
+            + "decode_responses=True) "
+            + $"for port in [{string.Join(',', cluster.Nodes.Select(static node => node.Port))}]]; "
+            + "print(nodes[0].acl_getuser('shop')['keys'], [e['client-info']['user'] for r in nodes "
+            + "for e in r.acl_log(100) if e['object'] == 'bank:1'], nodes[0].get('shop:1'))";
         Tool.Run(Tool.Python, "-c", script).ShouldSucceed().Output.Trim().ShouldBe("['~shop:*'] ['shop'] apples");
 
         using RespClient stranger = cluster[2].Connect(), idle = cluster[2].Connect(), root = cluster[0].Connect();
@@ -65,9 +71,14 @@ public sealed class ClusterUserTests
 
         slow.ShouldContain("ACL SETUSER ada on (redacted)");
         File.ReadAllText(users).ShouldContain("user ada on #");
-        new[] { slow, File.ReadAllText(users), File.ReadAllText(audit), node.Process.Errors }.ShouldAllBe(static text => !text.Contains(Password, StringComparison.Ordinal));
-        File.ReadLines(audit).Select(static line => JsonElement.Parse(line)).Select(static line => $"{line.GetProperty("user")} {line.GetProperty("outcome")} {line.GetProperty("context")} {line.GetProperty("command")}")
-            .ShouldBe(["prometheus denied http info", "prometheus denied http cluster|slots", "root allowed toplevel acl|setuser", "root allowed toplevel acl|save", "root allowed toplevel slowlog|get"]);
+        new[] { slow, File.ReadAllText(users), File.ReadAllText(audit), node.Process.Errors }
+            .ShouldAllBe(static text => !text.Contains(Password, StringComparison.Ordinal));
+        File.ReadLines(audit).Select(static line => JsonElement.Parse(line))
+            .Select(static line => $"{line.GetProperty("user")} {line.GetProperty("outcome")} "
+                + $"{line.GetProperty("context")} {line.GetProperty("command")}")
+            .ShouldBe(["prometheus denied http info", "prometheus denied http cluster|slots",
+                "root allowed toplevel acl|setuser", "root allowed toplevel acl|save",
+                "root allowed toplevel slowlog|get"]);
     }
 
     [SystemFact]

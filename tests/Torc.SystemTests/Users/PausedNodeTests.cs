@@ -8,7 +8,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Users;
 
-/// <summary>What a node does with the commands that arrived while its process was stopped.</summary>
+/// <summary>Tests how a node handles commands that arrived while its process was paused (SIGSTOP).</summary>
 public sealed class PausedNodeTests
 {
     [SystemFact]
@@ -83,7 +83,10 @@ public sealed class PausedNodeTests
         patient.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
     }
 
-    /// <summary>SIGSTOP takes effect later, and until then the node may still run a command that it is sent.</summary>
+    /// <summary>
+    /// Pauses a node and waits until all its threads have stopped, because SIGSTOP is asynchronous and the node could
+    /// otherwise still run a command.
+    /// </summary>
     private static void Pause(TorcNode node)
     {
         node.Process.Signal(Signals.Pause);

@@ -3,18 +3,26 @@ using System.Text;
 
 namespace Torc.SystemTests.Users;
 
-/// <summary>Rules, right and wrong, logins, and questions whether a user may run a command.</summary>
-/// <param name="seed">Of all draws.</param>
-/// <param name="users">Nobody else changes them.</param>
-/// <param name="commands">Names as rules have them, with their arities.</param>
+/// <summary>
+/// Generates random ACL SETUSER commands with valid and invalid rules, AUTH attempts, and ACL DRYRUN checks.
+/// </summary>
+/// <param name="seed">The random seed.</param>
+/// <param name="users">The user names to use. No other test may modify these users.</param>
+/// <param name="commands">Command names as written in ACL rules, with their arities.</param>
 internal sealed class RandomUserCommands(int seed, string[] users, (string Name, int Arity)[] commands)
 {
     private static readonly string[] Categories =
         "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting all".Split(' ');
 
-    private static readonly string[] Mistakes = ["+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", "(+get", "(on)", "word", "+get|", "+config|get|a", "+config|none", "-get|a", "+", "(~a (~b))"];
+    private static readonly string[] Mistakes =
+    [
+        "+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", "(+get", "(on)", "word", "+get|",
+        "+config|get|a", "+config|none", "-get|a", "+", "(~a (~b))"
+    ];
 
-    /// <summary>Where the keys stand depends on the arguments.</summary>
+    /// <summary>
+    /// Argument templates for commands whose key positions or access depend on their arguments. K stands for a key.
+    /// </summary>
     private static readonly Dictionary<string, string> Shapes = new()
     {
         ["eval evalsha eval_ro evalsha_ro fcall fcall_ro"] = "s 2 K K a",
@@ -28,7 +36,7 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
         ["sort_ro"] = "K",
         ["georadius"] = "K 0 0 1 km STORE K",
         ["georadiusbymember"] = "K m 1 km STOREDIST K",
-        ["pfmerge"] = "K K", // with one key alone redis-server 7.0 finds none
+        ["pfmerge"] = "K K", // With only one key, redis-server 7.0 finds no keys at all.
         ["set"] = "K v GET",
         ["bitfield"] = "K GET u8 0 SET u8 0 1",
     };

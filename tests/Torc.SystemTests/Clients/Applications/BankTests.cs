@@ -5,14 +5,15 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>
-/// Money moves between accounts in the three ways that StackExchange.Redis offers for it: a transaction with conditions, a script, and
-/// under a lock. Whatever is refused while a node dies, none appears and none is lost.
+/// Transfers money between accounts with StackExchange.Redis in three ways: a conditional transaction, a script, and
+/// under a lock. Transfers may fail when a node is killed, but the total must not change.
 /// </summary>
 public sealed class BankTests
 {
     private const int Accounts = 8, Start = 100, TransfersEach = 40;
     private static readonly LuaScript Transfer = LuaScript.Prepare(
-        "if tonumber(redis.call('GET', @from) or 0) < tonumber(@amount) then return 0 end redis.call('DECRBY', @from, @amount) redis.call('INCRBY', @to, @amount) return 1");
+        "if tonumber(redis.call('GET', @from) or 0) < tonumber(@amount) then return 0 end " +
+        "redis.call('DECRBY', @from, @amount) redis.call('INCRBY', @to, @amount) return 1");
 
     private delegate Task<bool> Way(IDatabase database, RedisKey from, RedisKey to, int amount);
 
@@ -39,7 +40,7 @@ public sealed class BankTests
                     killed.Wait(Wait.Patience);
                 }
                 int from = random.Next(Accounts), to = (from + random.Next(1, Accounts)) % Accounts, amount = random.Next(1, 30);
-                // What became of a transfer that was cut off is not known, and it is not repeated.
+                // The outcome of an interrupted transfer is unknown, so it is not retried.
                 try
                 {
                     moved += await ways[worker](connections[worker].GetDatabase(), Account(from), Account(to), amount) ? 1 : 0;
@@ -89,7 +90,10 @@ public sealed class BankTests
     private static async Task<bool> ByScript(IDatabase database, RedisKey from, RedisKey to, int amount) =>
         (int)await database.ScriptEvaluateAsync(Transfer, new { from, to, amount }) == 1;
 
-    /// <summary>The lock keeps others that take it away. The transaction keeps the two changes together, and those who do not take it out.</summary>
+    /// <summary>
+    /// Transfers under a lock. The transaction is still needed to make the two writes atomic, and to guard against the
+    /// workers that do not use the lock.
+    /// </summary>
     private static async Task<bool> UnderLock(IDatabase database, RedisKey from, RedisKey to, int amount)
     {
         RedisValue token = Guid.NewGuid().ToString();

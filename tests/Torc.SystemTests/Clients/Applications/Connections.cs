@@ -19,14 +19,14 @@ internal static class Connections
 
     internal static ConnectionMultiplexer Open(TorcCluster cluster) => ConnectionMultiplexer.Connect(Options(cluster));
 
-    /// <summary>kill -9 of the node that this connection sends its commands to.</summary>
+    /// <summary>Kills (SIGKILL) the node to which this connection sends its commands.</summary>
     internal static void KillNodeOf(IConnectionMultiplexer connection, TorcCluster cluster)
     {
         var used = (IPEndPoint)connection.GetDatabase().IdentifyEndpoint()!;
         cluster.Nodes.Single(node => node.Port == used.Port).Kill();
     }
 
-    /// <summary>Repeats what may be repeated until a node answers it.</summary>
+    /// <summary>Retries a call until a node answers. The call must be safe to repeat.</summary>
     internal static async Task<T> Insist<T>(Func<Task<T>> call)
     {
         DateTime end = DateTime.UtcNow + Harness.Wait.Patience;

@@ -3,7 +3,10 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Clients.Applications;
 
-/// <summary>What Hangfire calls, by its name. The first workers stay in it until they are let go.</summary>
+/// <summary>
+/// A Hangfire job that counts its runs. Hangfire invokes it by reflection. The first workers block in it until the test
+/// releases them.
+/// </summary>
 public static class CountedJob
 {
     internal const int Workers = 4;

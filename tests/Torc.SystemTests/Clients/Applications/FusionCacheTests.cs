@@ -8,7 +8,10 @@ using ZiggyCreatures.Caching.Fusion.Serialization.SystemTextJson;
 
 namespace Torc.SystemTests.Clients.Applications;
 
-/// <summary>Two instances of an application keep copies of what FusionCache has on three nodes, and tell each other of changes.</summary>
+/// <summary>
+/// Two FusionCache instances use three nodes as their distributed cache, and as the backplane that invalidates each
+/// other's local caches.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class FusionCacheTests
 {
@@ -22,9 +25,9 @@ public sealed class FusionCacheTests
         using FusionCache first = Make(one), second = Make(other);
 
         await Change(first, "old");
-        await Expect(second, "old"); // from the nodes, and into its memory
+        await Expect(second, "old"); // Reads from the cluster and fills the local cache.
         await Change(first, "new");
-        await Expect(second, "new"); // its memory was told
+        await Expect(second, "new"); // The backplane has invalidated the local cache.
 
         Connections.KillNodeOf(one, cluster);
         await Connections.Insist(() => one.GetDatabase().PingAsync());
@@ -60,12 +63,18 @@ public sealed class FusionCacheTests
     {
         var cache = new FusionCache(new FusionCacheOptions
         {
-            DefaultEntryOptions = new FusionCacheEntryOptions(TimeSpan.FromMinutes(10)) { AllowBackgroundDistributedCacheOperations = false, AllowBackgroundBackplaneOperations = false },
+            DefaultEntryOptions = new FusionCacheEntryOptions(TimeSpan.FromMinutes(10))
+            {
+                AllowBackgroundDistributedCacheOperations = false,
+                AllowBackgroundBackplaneOperations = false
+            },
             AutoRecoveryDelay = TimeSpan.FromMilliseconds(500),
             WaitForInitialBackplaneSubscribe = true,
         });
         Task<IConnectionMultiplexer> Connection() => Task.FromResult<IConnectionMultiplexer>(connection);
-        cache.SetupDistributedCache(new RedisCache(new RedisCacheOptions { ConnectionMultiplexerFactory = Connection }), new FusionCacheSystemTextJsonSerializer());
+        cache.SetupDistributedCache(
+            new RedisCache(new RedisCacheOptions { ConnectionMultiplexerFactory = Connection }),
+            new FusionCacheSystemTextJsonSerializer());
         cache.SetupBackplane(new RedisBackplane(new RedisBackplaneOptions { ConnectionMultiplexerFactory = Connection }));
         return cache;
     }

@@ -47,7 +47,8 @@ public sealed class HangfireTests
 
         Wait.Until("all jobs", static () => CountedJob.Runs.Count == AllJobs, details: static () => $"{CountedJob.Runs.Count} ran");
         IMonitoringApi monitor = storage.GetMonitoringApi();
-        Wait.Until("all jobs to be told as done", () => monitor.SucceededListCount() == AllJobs, details: () => $"{monitor.SucceededListCount()} are");
+        Wait.Until("all jobs to be reported as succeeded", () => monitor.SucceededListCount() == AllJobs,
+            details: () => $"{monitor.SucceededListCount()} succeeded");
         monitor.FailedCount().ShouldBe(0);
         CountedJob.Runs.Values.ShouldAllBe(static times => times == 1);
     }

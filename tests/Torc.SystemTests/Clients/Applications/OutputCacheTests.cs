@@ -55,7 +55,8 @@ public sealed class OutputCacheTests
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddStackExchangeRedisOutputCache(options => options.ConnectionMultiplexerFactory = () => Task.FromResult<IConnectionMultiplexer>(connection));
+        builder.Services.AddStackExchangeRedisOutputCache(
+            options => options.ConnectionMultiplexerFactory = () => Task.FromResult<IConnectionMultiplexer>(connection));
         builder.Services.AddOutputCache();
         WebApplication application = builder.Build();
         application.UseOutputCache();

@@ -7,7 +7,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients.Applications;
 
-/// <summary>RedLock.net guards something that only one may do at a time, with three nodes as its one server.</summary>
+/// <summary>RedLock.net guards a critical section, using a three-node cluster as a single Redis server.</summary>
 [Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class RedLockTests
 {

@@ -27,7 +27,8 @@ public sealed class SignalRTests
         var heard = new ConcurrentQueue<int>();
         listener.On<int>("number", heard.Enqueue);
 
-        await speaker.InvokeAsync("Invite", listener.ConnectionId); // into a group, by the instance that it is not connected to
+        // The first instance adds a client of the second instance to a group.
+        await speaker.InvokeAsync("Invite", listener.ConnectionId);
         await Send(speaker, from: 0);
         Wait.Until("all messages", () => heard.Count >= Messages);
         heard.ShouldBe(Enumerable.Range(0, Messages));
@@ -44,7 +45,7 @@ public sealed class SignalRTests
         heard.Where(static number => number >= 0).ShouldBe(Enumerable.Range(Messages, Messages));
     }
 
-    /// <summary>False: the instance could not publish it.</summary>
+    /// <summary>Sends a message. Returns false if the instance could not publish it.</summary>
     private static bool IsSaid(HubConnection speaker, int number)
     {
         try

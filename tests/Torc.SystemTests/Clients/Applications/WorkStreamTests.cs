@@ -5,7 +5,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients.Applications;
 
-/// <summary>Workers take orders from a stream and publish what they did, while a node dies.</summary>
+/// <summary>Workers consume and acknowledge orders from a stream while a node is killed.</summary>
 public sealed class WorkStreamTests
 {
     private const int Orders = 120, Workers = 3;
@@ -26,26 +26,32 @@ public sealed class WorkStreamTests
         {
             if (order == Orders / 2)
                 Connections.KillNodeOf(shop, cluster);
-            // One that was cut off may be there twice.
+            // Retrying an interrupted XADD may add the order twice.
             await Connections.Insist(() => shop.GetDatabase().StreamAddAsync(Stream, "order", order));
         }
 
         Wait.Until("all orders", () => done.Count == Orders, details: () => $"{done.Count} are done");
-        Wait.Until("nothing to be pending", () => Connections.Insist(() => shop.GetDatabase().StreamPendingAsync(Stream, "workers")).GetAwaiter().GetResult().PendingMessageCount == 0);
+        Wait.Until("nothing to be pending",
+            () => Connections.Insist(() => shop.GetDatabase().StreamPendingAsync(Stream, "workers"))
+            .GetAwaiter().GetResult().PendingMessageCount == 0);
         await end.CancelAsync();
         await Task.WhenAll(workers);
         done.Keys.Order().ShouldBe(Enumerable.Range(0, Orders));
         Array.ForEach(connections, static connection => connection.Dispose());
     }
 
-    /// <summary>Takes what is new, and what another worker, or itself, was given and did not finish.</summary>
+    /// <summary>
+    /// Processes new entries, and claims entries that were delivered to any worker but not acknowledged.
+    /// </summary>
     private static async Task Work(IDatabase database, string name, ConcurrentDictionary<int, int> done, CancellationToken end)
     {
         while (!end.IsCancellationRequested)
         {
-            StreamEntry[] entries = await Connections.Insist(() => database.StreamReadGroupAsync(Stream, "workers", name, StreamPosition.NewMessages, count: 5));
+            StreamEntry[] entries = await Connections.Insist(
+                () => database.StreamReadGroupAsync(Stream, "workers", name, StreamPosition.NewMessages, count: 5));
             if (entries.Length == 0)
-                entries = (await Connections.Insist(() => database.StreamAutoClaimAsync(Stream, "workers", name, minIdleTimeInMs: 1_000, "0-0", count: 5))).ClaimedEntries;
+                entries = (await Connections.Insist(() => database.StreamAutoClaimAsync(
+                    Stream, "workers", name, minIdleTimeInMs: 1_000, "0-0", count: 5))).ClaimedEntries;
             foreach (StreamEntry entry in entries)
             {
                 done.AddOrUpdate((int)entry["order"], 1, static (_, times) => times + 1);

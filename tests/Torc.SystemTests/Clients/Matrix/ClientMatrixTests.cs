@@ -2,7 +2,10 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>Real clients of many languages do one list of checks: against a real Redis Cluster, which proves the list right, and against Torc.</summary>
+/// <summary>
+/// Runs the same checks with real client libraries in many languages, against Torc and against a Redis Cluster, which
+/// confirms the expected answers.
+/// </summary>
 public sealed class ClientMatrixTests(ITestOutputHelper output)
 {
     [SystemFact]

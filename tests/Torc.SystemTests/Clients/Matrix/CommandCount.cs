@@ -4,10 +4,12 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>What a node says of the commands that clients sent it.</summary>
+/// <summary>Reads a node's command counters from <c>INFO commandstats</c>.</summary>
 internal static partial class CommandCount
 {
-    /// <summary>GET, SET and INCR: what the clients of the matrix send when they write and read.</summary>
+    /// <summary>
+    /// Returns the total calls of GET, SET and INCR, which the clients under test use to write and read.
+    /// </summary>
     internal static long Of(RespClient client) => Calls().Matches(client.Text("INFO", "commandstats")!)
         .Sum(static calls => long.Parse(calls.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
 

@@ -1,17 +1,17 @@
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>The servers that the clients of the matrix talk to.</summary>
+/// <summary>The servers against which the client compatibility matrix runs.</summary>
 internal interface IMatrixServers : IDisposable
 {
-    /// <summary>Where a client of that mode connects to first.</summary>
+    /// <summary>Returns the seed ports for a client in the given mode.</summary>
     IEnumerable<int> PortsFor(string mode);
 
-    /// <summary>Takes one more node in; returns when it has its share of the keys.</summary>
+    /// <summary>Adds a node, and waits until it has its share of the keys.</summary>
     void Join();
 
-    /// <summary>How many commands of clients the node that joined has done so far.</summary>
+    /// <summary>Returns the number of client commands that the added node has run.</summary>
     long CommandsOfJoined();
 
-    /// <summary>kill -9 of a node that no plain client is connected to.</summary>
+    /// <summary>Kills (SIGKILL) a node to which no standalone-mode client is connected.</summary>
     void KillOne();
 }

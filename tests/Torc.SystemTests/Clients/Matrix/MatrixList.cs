@@ -4,20 +4,25 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>What all clients do, one check after the other.</summary>
-/// <param name="Again">An answer may be wrong at first, as long as it becomes right in time.</param>
+/// <summary>A state of the cluster, and the checks that all clients run in it, in order.</summary>
+/// <param name="Again">Whether a check with a wrong answer is retried until its time limit.</param>
 internal sealed record Situation(string Name, bool Again, string[] Checks);
 
 /// <summary>A client library.</summary>
-/// <param name="Command">Its script; null for the one that runs in this process.</param>
-/// <param name="Otherwise">What it may answer by its own design, by mode and check.</param>
-/// <param name="Crashes">When its process is known to crash, whatever the server; it is started again, as it would be in production.</param>
+/// <param name="Command">The command that starts the client's script, or null for the in-process client.</param>
+/// <param name="Otherwise">Alternative answers that this library gives by design, keyed by mode and check.</param>
+/// <param name="Crashes">
+/// Describes when the library is known to crash with any server. If set, a crashed client is restarted, as it would be
+/// in production.
+/// </param>
 internal sealed record ClientLibrary(string Name, string[]? Command, string[] Modes, Dictionary<string, string>? Otherwise, string? Crashes);
 
-/// <summary>What a client told of a check, and how long that took.</summary>
+/// <summary>A client's answer to a check, and the time that the check took.</summary>
 internal sealed record MatrixAnswer(string Check, string Text, TimeSpan Time);
 
-/// <summary>The one list of checks and clients, <c>matrix.json</c>, which says what each part means.</summary>
+/// <summary>
+/// The checks and clients of the compatibility matrix, read from <c>matrix.json</c>, which documents the fields.
+/// </summary>
 internal sealed record MatrixList(Dictionary<string, string> Answers, Situation[] Situations, ClientLibrary[] Clients)
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web) { ReadCommentHandling = JsonCommentHandling.Skip };

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>One library in one mode, and the client that runs it now.</summary>
+/// <summary>One entry of the client compatibility matrix: a library in one mode, and its running client.</summary>
 internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixList list, Func<IMatrixClient> start) : IDisposable
 {
     private const int PauseMs = 100;
@@ -16,19 +16,23 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
 
     internal bool IsPlain => mode == "plain";
 
-    /// <summary>It did not answer, or ended, and is asked no more.</summary>
+    /// <summary>Whether the client timed out or exited, so that its remaining checks are skipped.</summary>
     internal bool IsLost { get; private set; }
 
-    /// <summary>How often it ended in the way that its library is known for.</summary>
+    /// <summary>The number of times that the client was restarted after a known crash of its library.</summary>
     internal int Crashes { get; private set; }
 
     internal Task<string> HelloAsync() => Task.Run(() => _client.AskAsync("start"));
 
     internal bool IsRight(MatrixAnswer answer) => list.IsRight(library, mode, answer);
 
-    /// <summary>The answer to a check; with <paramref name="again"/> the first right one, or the last when none is right in time.</summary>
+    /// <summary>
+    /// Runs a check. With <paramref name="again"/>, retries until the answer is correct or the time limit is reached,
+    /// and returns the last answer.
+    /// </summary>
     /// <remarks>
-    /// A check in which a library crashes as it is known to is asked once more in every situation. Masters change while all nodes are up, too: a node with a slow disk hands its slots on.
+    /// A check is always retried once after a known crash of the library. Such crashes can happen even while all nodes
+    /// are up, because a node with a slow disk hands its slots to another master.
     /// </remarks>
     internal async Task<MatrixAnswer> AskAsync(string check, bool again)
     {

@@ -14,7 +14,7 @@ internal sealed class MatrixRun : IDisposable
     // On two cores, more clients would spend their time limit waiting for each other's CPU time.
     private const int ClientsAtOnce = 5;
 
-    // A client that spreads its commands evenly sends the fourth node some hundred of 600.
+    // A client that spreads its 600 commands evenly sends more than 100 of them to the fourth node.
     private const int CommandsLeast = 30;
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(10);
@@ -24,27 +24,32 @@ internal sealed class MatrixRun : IDisposable
     private readonly List<string> _problems = [];
     private readonly List<(TimeSpan Time, string Line)> _answers = [];
 
-    /// <summary>Starts all clients, and waits until each has said that it knows no check of that name: one that a script lacks is never skipped in silence.</summary>
+    /// <summary>
+    /// Starts all clients, and verifies that each rejects an unknown check, so that a check that a script lacks is
+    /// never silently skipped.
+    /// </summary>
     internal MatrixRun(IMatrixServers servers)
     {
         _servers = servers;
         foreach (ClientLibrary library in _list.Clients)
         {
             foreach (string mode in library.Modes)
-                _members.Add(new MatrixMember(library, mode, _list, StarterOf(library, mode, string.Create(CultureInfo.InvariantCulture, $"own{_members.Count}"))));
+                _members.Add(new MatrixMember(library, mode, _list,
+                    StarterOf(library, mode, string.Create(CultureInfo.InvariantCulture, $"own{_members.Count}"))));
         }
         string[] answers = Task.WhenAll(_members.Select(static member => member.HelloAsync())).WaitAsync(StartLimit).GetAwaiter().GetResult();
         answers.ShouldAllBe(static answer => answer == "no such check");
     }
 
-    /// <summary>What went wrong: none, if all is well.</summary>
+    /// <summary>Descriptions of the wrong answers.</summary>
     internal IReadOnlyList<string> Problems => _problems;
 
-    /// <summary>The answers that took longest, for people.</summary>
+    /// <summary>The five slowest answers, for the test output.</summary>
     internal IEnumerable<string> Slowest => _answers.OrderByDescending(static answer => answer.Time).Take(5).Select(static answer => answer.Line);
 
-    /// <summary>The clients that crashed as they are known to, for people.</summary>
-    internal IEnumerable<string> Crashed => _members.Where(static member => member.Crashes > 0).Select(static member => $"{member.Name}: known crashes: {member.Crashes}");
+    /// <summary>The clients that had known crashes, for the test output.</summary>
+    internal IEnumerable<string> Crashed => _members.Where(static member => member.Crashes > 0)
+        .Select(static member => $"{member.Name}: known crashes: {member.Crashes}");
 
     internal void Do(string situation)
     {
@@ -52,7 +57,7 @@ internal sealed class MatrixRun : IDisposable
         foreach (string check in checks.Checks)
         {
             MatrixMember[] asked = [.. _members.Where(member => !member.IsLost && !(check == Load && member.IsPlain))];
-            // One after the other for their load: the node counts commands, not who sent them.
+            // The load check runs one client at a time, because the node does not count commands per client.
             MatrixAnswer[] answers = check == Load
                 ? [.. asked.Select(AskForLoad)]
                 : AskTogether(asked, check, checks.Again);
@@ -84,7 +89,7 @@ internal sealed class MatrixRun : IDisposable
         return answers;
     }
 
-    /// <summary>Writes and reads until the node that joined has seen a fair part of it.</summary>
+    /// <summary>Writes and reads until the new node receives a fair share of the client's commands.</summary>
     private MatrixAnswer AskForLoad(MatrixMember member)
     {
         var elapsed = Stopwatch.StartNew();
@@ -105,7 +110,8 @@ internal sealed class MatrixRun : IDisposable
 
     private void Judge(string situation, MatrixMember member, MatrixAnswer answer)
     {
-        string line = string.Create(CultureInfo.InvariantCulture, $"{situation}: {member.Name}: {answer.Check}: {answer.Text} ({answer.Time.TotalSeconds:0.0} s)");
+        string line = string.Create(CultureInfo.InvariantCulture,
+            $"{situation}: {member.Name}: {answer.Check}: {answer.Text} ({answer.Time.TotalSeconds:0.0} s)");
         _answers.Add((answer.Time, line));
         if (!member.IsRight(answer))
             _problems.Add(line);

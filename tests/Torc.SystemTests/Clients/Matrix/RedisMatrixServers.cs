@@ -3,7 +3,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>The real thing: one redis-server for plain clients, and a Redis Cluster for the others.</summary>
+/// <summary>
+/// The reference servers: one redis-server for standalone clients, and a Redis Cluster for cluster clients.
+/// </summary>
 internal sealed class RedisMatrixServers : IMatrixServers
 {
     private readonly RedisServer _plain = new();

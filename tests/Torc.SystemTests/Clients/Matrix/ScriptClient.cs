@@ -3,7 +3,9 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>A client in a process of its own: a line with the name of a check goes in, a line with its answer comes out.</summary>
+/// <summary>
+/// A client in a child process. It reads a check's name from stdin, and writes a one-line answer to stdout.
+/// </summary>
 internal sealed class ScriptClient : IMatrixClient
 {
     private readonly Process _process;
@@ -31,7 +33,7 @@ internal sealed class ScriptClient : IMatrixClient
         }
         catch (IOException)
         {
-            // It ended; what it wrote last tells why.
+            // The process has exited. Its error output is reported below.
         }
         return await _process.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException($"the client ended: {await _errors}");
     }

@@ -4,7 +4,7 @@ using StackExchange.Redis;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>StackExchange.Redis in this process.</summary>
+/// <summary>Runs the checks of the client compatibility matrix with StackExchange.Redis, in this process.</summary>
 internal sealed class StackExchangeClient(string mode, string name, IEnumerable<int> ports) : IMatrixClient
 {
     private const int Keys = 300;
@@ -12,7 +12,8 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
     private const int Spread = 20;
     private const int Counters = 50;
     private const int PageSize = 7;
-    private static readonly RedisKey[] AllKeys = [.. Enumerable.Range(0, Keys).Select(static index => (RedisKey)string.Create(CultureInfo.InvariantCulture, $"matrix:{{{index % Slots}}}:{index}"))];
+    private static readonly RedisKey[] AllKeys = [.. Enumerable.Range(0, Keys)
+        .Select(static index => (RedisKey)string.Create(CultureInfo.InvariantCulture, $"matrix:{{{index % Slots}}}:{index}"))];
     private ConnectionMultiplexer? _connection;
 
     private CommandFlags Reading => mode == "replicas" ? CommandFlags.PreferReplica : CommandFlags.None;
@@ -80,7 +81,9 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
 
     private async Task<int> ReadAtOnceAsync(RedisKey[] keys) => Right(keys, await Database.StringGetAsync(keys, Reading));
 
-    /// <summary>Calls that are not awaited one by one travel together.</summary>
+    /// <summary>
+    /// Increments counters in a pipeline, by awaiting all calls together. Returns the number of correct replies.
+    /// </summary>
     private async Task<int> CountAsync(string prefix)
     {
         RedisKey[] counters = [.. Enumerable.Range(0, Counters).Select(index => (RedisKey)$"{prefix}:{index}")];

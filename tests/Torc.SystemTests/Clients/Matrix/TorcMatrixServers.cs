@@ -12,7 +12,9 @@ internal sealed class TorcMatrixServers : IMatrixServers
     private readonly TorcCluster _cluster = TorcCluster.Start(3);
     private TorcNode? _joined;
 
-    /// <summary>A node is ready with a quorum, and may then not yet list the third.</summary>
+    /// <summary>
+    /// Waits until every node lists three masters, because a node reports ready as soon as it sees a quorum.
+    /// </summary>
     public TorcMatrixServers() => Wait.Until("every node to list three masters", () => _cluster.Nodes.All(static node =>
     {
         using var client = new RespClient(node.ClusterPort);
@@ -26,7 +28,9 @@ internal sealed class TorcMatrixServers : IMatrixServers
         _joined = _cluster.AddJoiner();
         _joined.Start();
         using RespClient member = _cluster[0].Connect();
-        Wait.Until("the fourth node to ask to be taken in", () => member.Call("TORC.CLUSTER", "STATUS")["candidates"]!.Items.Count == 1, null, () => _joined.Process.Errors);
+        Wait.Until("the fourth node to ask to join",
+            () => member.Call("TORC.CLUSTER", "STATUS")["candidates"]!.Items.Count == 1,
+            null, () => _joined.Process.Errors);
         using TorcProcess join = TorcProcess.Start("join", $"--at=127.0.0.1:{_cluster[0].Port}");
         join.WaitForExit(JoinPatience).ShouldBe(ExitCode.Done, join.Output + join.Errors);
     }

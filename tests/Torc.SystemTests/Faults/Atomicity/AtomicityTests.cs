@@ -8,8 +8,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Faults.Atomicity;
 
 /// <summary>
-/// Transfers and queue moves between untagged keys, on three nodes. Each round has one fault and new keys, so that a
-/// violation names its fault. <c>TORC_KILL_TEST=full</c> runs at least 100,000 acknowledged writes.
+/// Runs transfers and queue moves between keys without hash tags, on three nodes. Each round has one fault and new
+/// keys, so that a violation can be attributed to its fault. <c>TORC_KILL_TEST=full</c> runs at least 100,000
+/// acknowledged writes.
 /// </summary>
 public sealed class AtomicityTests(ITestOutputHelper output)
 {
@@ -17,14 +18,15 @@ public sealed class AtomicityTests(ITestOutputHelper output)
     private const int FaultMsMin = 100;
     private const int DeliveryMs = 150;
 
-    // A fault must outlast peer-down-ms and the requests that it caught, or the nodes never act on their different
-    // views of the cluster. The short form lowers those timeouts to get there sooner.
+    // A fault must outlast peer-down-ms and the requests in flight, or the nodes never act on their different views of
+    // the cluster. The default, short run lowers those timeouts to get there sooner.
     private static readonly int FaultMsMax = KillScale.IsFull ? 10_000 : 3_000;
     private static readonly string[] Options = KillScale.IsFull
         ? []
         : ["--heartbeat-interval-ms=100", "--peer-down-ms=800", "--read-timeout-ms=1000", "--write-timeout-ms=1000"];
 
-    // The short form reaches the first four. The round without a fault shows that the checks accept a correct run.
+    // The short run covers only the first four values. The round without a fault shows that the checks accept a correct
+    // run.
     private enum Fault
     {
         None,

@@ -5,9 +5,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults.Atomicity;
 
 /// <summary>
-/// Untagged accounts, and every transfer that was attempted between them. A correct total would not reveal a transfer
-/// that was lost or doubled as a whole, so each transfer also increments its own receipt, a field of a third key. The
-/// receipts must agree with the replies, and every balance with the receipts.
+/// Accounts without hash tags, and every transfer that was attempted between them. A correct total would not reveal a
+/// transfer that was lost or duplicated as a whole, so each transfer also increments its own receipt, a field of a
+/// third key. The receipts must agree with the replies, and every balance with the receipts.
 /// </summary>
 internal sealed class Bank(string name)
 {

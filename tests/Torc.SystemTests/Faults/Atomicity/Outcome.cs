@@ -1,6 +1,6 @@
 namespace Torc.SystemTests.Faults.Atomicity;
 
-/// <summary>What a client was told about a write.</summary>
+/// <summary>The outcome of a write, as its client saw it.</summary>
 internal enum Outcome
 {
     /// <summary>TIMEOUT or a lost connection: the write is applied once or not at all, possibly later.</summary>

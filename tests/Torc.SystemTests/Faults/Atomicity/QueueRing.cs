@@ -5,9 +5,10 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults.Atomicity;
 
 /// <summary>
-/// Untagged lists in a ring: numbered jobs move from the tail of each list to the head of the next. A bare RPOPLPUSH
-/// cannot write a receipt, so the order of the jobs is the evidence. No job overtakes another, which means that the
-/// n-th move out of a list takes a known job, and that the list's tail shows how many moves were applied.
+/// A ring of lists without hash tags: numbered jobs move from the tail of each list to the head of the next. A bare
+/// RPOPLPUSH leaves no record that it ran, so the order of the jobs is the evidence. No job overtakes another, which
+/// means that the n-th move out of a list takes a known job, and that the list's tail shows how many moves were
+/// applied.
 /// </summary>
 internal sealed class QueueRing(string name, int jobsPerList, int jobBytes)
 {

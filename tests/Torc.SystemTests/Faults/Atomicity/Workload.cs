@@ -6,8 +6,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Faults.Atomicity;
 
 /// <summary>
-/// Banks and rings of queues. Some are shared by clients at every node, so that coordinators compete for them. Others
-/// have a single client, which never waits for a lock, so that a fault interrupts many commits at once.
+/// The atomicity workload: transfers between bank accounts, and job moves around rings of queues. Some banks and rings
+/// are shared by clients at every node, so that coordinators compete for them. Others have a single client, which never
+/// waits for a lock, so that a fault interrupts many commits at once.
 /// </summary>
 internal sealed class Workload
 {

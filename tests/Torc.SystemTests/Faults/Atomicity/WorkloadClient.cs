@@ -13,7 +13,7 @@ internal abstract class WorkloadClient(TorcNode node, int seed, string subject) 
     private volatile int _acknowledged;
     private volatile int _audits;
 
-    /// <summary>The name of the bank or ring that the client uses.</summary>
+    /// <summary>The name of the <see cref="Bank"/> or <see cref="QueueRing"/> that the client uses.</summary>
     internal string Subject => subject;
 
     internal int Acknowledged => _acknowledged;
@@ -51,7 +51,9 @@ internal abstract class WorkloadClient(TorcNode node, int seed, string subject) 
             Refused++;
     }
 
-    /// <summary>Also reports errors that no fault explains, and backs off after an error.</summary>
+    /// <summary>
+    /// Maps a reply to an outcome. Reports errors that no fault explains, and backs off after any error.
+    /// </summary>
     protected Outcome Classify(RespValue reply)
     {
         if (reply.FirstError() is not { } error)

@@ -5,9 +5,9 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Faults.Freezes;
 
 /// <summary>
-/// Commands at two nodes while the third is frozen with transactions in flight, and after it wakes. Every node is
-/// frozen in turn, because any of them may coordinate a hot key. The figures cover only the first node, unless
-/// <c>TORC_KILL_TEST=full</c> is set.
+/// Runs commands on two nodes while the third is frozen (SIGSTOP) with transactions in flight, and after it resumes.
+/// Every node is frozen in turn, because any of them may coordinate a hot key. The latency measurement freezes only the
+/// first node, unless <c>TORC_KILL_TEST=full</c> is set.
 /// </summary>
 public sealed class FrozenNodeTests(ITestOutputHelper output)
 {
@@ -31,7 +31,7 @@ public sealed class FrozenNodeTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>The waits depend on the machine, so they are reported and not asserted.</summary>
+    /// <summary>The latencies depend on the machine, so they are reported and not asserted.</summary>
     [SystemFact]
     public void Commands_succeed_with_default_settings()
     {

@@ -3,7 +3,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults.Freezes;
 
-/// <summary>Requests that a client repeats. Each is timed separately, and takes the prefix of its keys.</summary>
+/// <summary>
+/// A sequence of requests that a client repeats to measure latency. Each request is timed separately, and receives the
+/// prefix for its keys.
+/// </summary>
 internal sealed record Probe(string Name, params Func<RespClient, string, RespValue>[] Requests)
 {
     private const string Script =

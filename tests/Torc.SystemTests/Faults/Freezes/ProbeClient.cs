@@ -21,7 +21,7 @@ internal sealed class ProbeClient(TorcNode node, Probe probe, bool isAtFrozenNod
     /// <summary>How often all requests of the probe have succeeded.</summary>
     internal int Completed => _completed;
 
-    /// <summary>Read it only after the client has stopped.</summary>
+    /// <summary>The error replies after warm-up. Read them only after the client has stopped.</summary>
     internal List<string> Errors { get; } = [];
 
     internal void Enter(FreezePhase phase) => _phase = phase;

@@ -4,7 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults.Freezes;
 
-/// <summary>SIGSTOP cannot imitate a suspended machine, because CLOCK_MONOTONIC keeps running under it.</summary>
+/// <summary>
+/// Simulates a suspended machine with a preloaded library. SIGSTOP cannot do that, because CLOCK_MONOTONIC keeps
+/// running while a process is stopped.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Operations)]
 public sealed class SuspendedMachineTests
 {

@@ -4,7 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults.Homes;
 
-/// <summary>A job queue whose home is frozen, and later killed, while the clients of the other nodes use it.</summary>
+/// <summary>
+/// Freezes and later kills a job queue's home while clients of the other nodes use the queue. The home is the node to
+/// which the others forward all transactions on the queue's keys.
+/// </summary>
 public sealed class FailedHomeTests(ITestOutputHelper output)
 {
     private const string Tag = "{jobs}";
@@ -74,7 +77,10 @@ public sealed class FailedHomeTests(ITestOutputHelper output)
         home.Process.Signal(Signals.Continue);
     });
 
-    /// <summary>The node has no clients, so it commits groups only while the others send it envelopes.</summary>
+    /// <summary>
+    /// Waits until the node acts as the home, and then injects the fault. The node has no clients of its own, so its
+    /// count of group-committed transactions grows only while the others forward transactions to it.
+    /// </summary>
     private static void WhenHome(TorcNode home, Action fault)
     {
         long before = GroupedAt(home);
@@ -88,7 +94,7 @@ public sealed class FailedHomeTests(ITestOutputHelper output)
         return long.Parse(connection.Text("INFO", "everything")!.Split("torc_route_group:")[1].Split('\r')[0]);
     }
 
-    /// <summary>A slot's master is its usual coordinator.</summary>
+    /// <summary>Finds the home through CLUSTER SLOTS, which lists a slot's usual coordinator as its master.</summary>
     private static TorcNode FindHome(TorcCluster cluster)
     {
         using var connection = new RespClient(cluster[0].ClusterPort);

@@ -19,7 +19,9 @@ internal sealed class JobClient(TorcNode node, string tag) : NodeClient(node)
     private long _longestTicks;
     private volatile int _rounds;
 
-    /// <summary>Read these two after the client has stopped.</summary>
+    /// <summary>
+    /// The IDs of the added jobs. Read this and <see cref="Taken"/> only after the client has stopped.
+    /// </summary>
     internal List<long> Added { get; } = [];
 
     internal List<long> Taken { get; } = [];
