@@ -6,39 +6,51 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage;
 
-/// <summary>How one record of a cold read turned out.</summary>
+/// <summary>The state of one record in a <see cref="ColdRead"/>.</summary>
 internal enum ColdState
 {
     Pending,
     Intact,
 
-    /// <summary>Its checksum is wrong; the bytes that are there are kept, since the key among them often is readable.</summary>
+    /// <summary>
+    /// The record is unreadable or corrupt. Any bytes read are kept, because the key is often intact.
+    /// </summary>
     Damaged,
 
-    /// <summary>Its segment went away before the read: the record lies elsewhere now.</summary>
+    /// <summary>The segment was removed before the read, so the record must be looked up again.</summary>
     Gone,
 }
 
 /// <summary>
-/// A read of records that are not in memory. Made under the shard's lock, run outside it on any thread, then passed back to the call
-/// that made it as <c>finished</c>. It may also simply be dropped. It holds the segment object itself, which is slot and
-/// generation in one: what it read counts only while the directory still names that slot and the slot still holds that segment.
+/// A read of records that are only on disk. It is created under the shard's lock, run outside the lock on any thread,
+/// and then passed as the <c>finished</c> argument when the original call is retried. It may also be abandoned.
+/// Segment slots are reused, so each record references its segment object, which acts as a generation number. A result
+/// is valid only while the key directory still has the address and the address still refers to the same segment.
 /// </summary>
 public sealed class ColdRead
 {
-    /// <summary>Most records fit: one read instead of two.</summary>
+    /// <summary>The size of the first read. Most records fit, so they need no second read.</summary>
     private const int FirstReadBytes = 4096;
 
-    /// <summary>The same where nothing waits, and a second read costs less than to copy what nobody asked for.</summary>
+    /// <summary>
+    /// The size of the first non-blocking read. It is smaller because a second read from the page cache costs less than
+    /// copying unneeded bytes.
+    /// </summary>
     private const int FirstReadAtOnceBytes = 512;
 
-    /// <summary>A read may fail, or bring wrong bytes, for a passing reason: an only copy has nobody to get the record from.</summary>
+    /// <summary>
+    /// Failed or corrupt reads are retried, because the fault may be transient and there may be no other replica to
+    /// fetch the record from.
+    /// </summary>
     internal const int AttemptsMax = 3;
 
-    /// <summary>More records are not read by a thread that has others to serve: what a scan asks for, not a look-up.</summary>
+    /// <summary>
+    /// The maximum number of records to read inline on the calling thread, which has other requests to serve. Key
+    /// lookups stay within this limit, and scans usually exceed it.
+    /// </summary>
     private const int AtOnceMax = 4;
 
-    /// <summary>Copying a longer record would delay the calling thread more than handing it to another.</summary>
+    /// <summary>Copying a longer record inline would take more time than handing the read to another thread.</summary>
     private const int AtOnceBytesMax = 64 << 10;
 
     private readonly Dictionary<long, ColdRecord> _records = [];
@@ -54,14 +66,17 @@ public sealed class ColdRead
             _records.Add(address, record);
     }
 
-    /// <summary>Reads nothing, and does other work that takes too long for a turn. That must touch nothing of the shard.</summary>
+    /// <summary>
+    /// Creates an instance that reads no records, and instead runs work that is too slow to do under the shard's lock.
+    /// The work must not access the shard's state.
+    /// </summary>
     public static ColdRead Aside(Action work, bool buildsValue = false) =>
         new(0, null) { _work = work, BuildsValue = buildsValue };
 
-    /// <summary>The work builds a large value, so the memory that it allocates stays in use.</summary>
+    /// <summary>Whether the offloaded work builds a large value, whose memory stays in use afterward.</summary>
     public bool BuildsValue { get; private init; }
 
-    /// <summary>From now on, long records go into pooled arrays, which <see cref="Release"/> returns.</summary>
+    /// <summary>Whether long records are read into pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }
 
     /// <summary>Returns the pooled arrays, and so invalidates views. A later lookup reads the records again.</summary>
@@ -78,16 +93,21 @@ public sealed class ColdRead
         }
     }
 
-    /// <summary>It was counted: the call that it is passed back to may look twice.</summary>
+    /// <summary>Whether the store's statistics include this read, which may be passed back more than once.</summary>
     internal bool IsCounted { get; set; }
 
-    /// <summary>Lets the store's owner count the read only once too.</summary>
+    /// <summary>Like <see cref="IsCounted"/>, but for the code that uses the store.</summary>
     public bool IsNoted { get; set; }
 
-    /// <summary>The disk failed to read a record, whose bytes may therefore still be intact.</summary>
+    /// <summary>
+    /// Whether a read failed with an I/O error, in which case the record on disk may still be intact.
+    /// </summary>
     public bool HasIoError => _records.Values.Any(static record => record.HasIoError);
 
-    /// <summary>Reads. Never throws for a record that cannot be read: the call it is passed back to says <see cref="FindOutcome.Damaged"/>.</summary>
+    /// <summary>
+    /// Performs the reads. An unreadable record does not cause an exception; the retried call returns
+    /// <see cref="FindOutcome.Damaged"/> instead.
+    /// </summary>
     public void Run(IDisk disk)
     {
         _work?.Invoke();
@@ -99,8 +119,8 @@ public sealed class ColdRead
     }
 
     /// <summary>
-    /// The same for a few ordinary records that the system has in memory, which costs less than to wake a thread that may wait for the disk.
-    /// False: <see cref="Run"/> has to follow.
+    /// Tries to read a few small records from the page cache without blocking, which is cheaper than waking an I/O
+    /// thread. Returns false if the caller must still call <see cref="Run"/>.
     /// </summary>
     public bool TryRunAtOnce()
     {
@@ -122,12 +142,14 @@ public sealed class ColdRead
 
     internal void Add(long address, Segment segment, int offset) => _records[address] = new ColdRecord(segment, offset);
 
-    /// <summary>The record that was read from an address, if that address still means the same segment.</summary>
+    /// <summary>
+    /// Returns the record that was read from an address, if the address still refers to the same segment.
+    /// </summary>
     internal ColdRecord? Get(long address, Segment segment) =>
         _records.TryGetValue(address, out ColdRecord? record) && record.Segment == segment
             && record.State is ColdState.Intact or ColdState.Damaged ? record : null;
 
-    /// <summary>Where the first damaged record of this read lies; null when none is.</summary>
+    /// <summary>Returns the location of the first damaged record, or null if there is none.</summary>
     internal Damage? FirstDamage()
     {
         foreach (ColdRecord record in _records.Values)
@@ -139,7 +161,10 @@ public sealed class ColdRead
         return null;
     }
 
-    /// <summary>What was read intact is a suspect no more. True: some of it left the directory.</summary>
+    /// <summary>
+    /// Passes the intact records to <see cref="Suspects"/>, which checks whether they were overwritten while they were
+    /// unreadable. Returns true if any was removed from the key directory.
+    /// </summary>
     internal bool Settle(Suspects suspects)
     {
         bool left = false;
@@ -227,7 +252,7 @@ internal sealed class ColdRecord(Segment segment, int offset)
 
     public ReadOnlySpan<byte> Record => Bytes.AsSpan(0, Math.Min(Header.Size, Bytes.Length));
 
-    /// <summary>Whether the record's bytes, damaged or not, hold exactly this key at the key's place.</summary>
+    /// <summary>Whether the record's key field equals this key, even if the record is damaged.</summary>
     public bool HoldsKey(ReadOnlySpan<byte> key) =>
         Bytes.Length >= RecordCodec.HeaderBytes + key.Length && RecordCodec.KeyLength(Bytes) == key.Length
             && Bytes.AsSpan(RecordCodec.HeaderBytes, key.Length).SequenceEqual(key);

@@ -8,10 +8,12 @@ namespace Torc.Storage;
 internal readonly record struct FlushRange(Segment Segment, int From, int To);
 
 /// <summary>
-/// What the log wants of the disk, outside the lock: everything appended and not yet written when <see cref="ShardStore.BeginFlush"/> or
-/// <see cref="ShardStore.BeginWrite"/> was called, written; and when <see cref="Syncs"/>, everything written so far, synced. One that writes and one
-/// that syncs may run at the same time; the object is used again for the next group of its kind.
-/// A clean-stop mark is written last, after a sync of all before it: where it is found, nothing before it is missing.
+/// One batch of log I/O, which runs outside the shard's lock. It writes everything that had been appended but not
+/// written when <see cref="ShardStore.BeginFlush"/> or <see cref="ShardStore.BeginWrite"/> was called. If
+/// <see cref="Syncs"/> is set, it then syncs everything written so far. A writing group and a syncing group may run
+/// concurrently, and each object is reused for the next group of its kind.
+/// A clean-stop mark is written last, after everything before it has been synced, so its presence proves that the log
+/// is complete.
 /// </summary>
 public sealed class FlushGroup
 {
@@ -23,7 +25,9 @@ public sealed class FlushGroup
 
     internal FlushGroup(ReachedFile? reached) => _reached = reached;
 
-    /// <summary>The log offset up to which everything is written, or synced when <see cref="Syncs"/>, once this group ran.</summary>
+    /// <summary>
+    /// The offset up to which the log is written (and synced, if <see cref="Syncs"/>) after the group runs.
+    /// </summary>
     public long EndOffset { get; private set; }
 
     /// <summary>Whether the group ends with a sync.</summary>
@@ -32,7 +36,7 @@ public sealed class FlushGroup
     /// <summary>Bytes to write.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary><see cref="Run"/> came to its end. From any thread.</summary>
+    /// <summary>Whether <see cref="Run"/> has finished. Any thread may read it.</summary>
     public bool IsDone => _isDone;
 
     internal Instant Begun { get; private set; }
@@ -41,7 +45,9 @@ public sealed class FlushGroup
 
     internal List<Segment> ToSync => _toSync;
 
-    /// <summary>A write found no space; nothing of the group counts as written, and the next group tries again.</summary>
+    /// <summary>
+    /// Whether the disk was full. None of the group then counts as written, and the next group retries.
+    /// </summary>
     internal bool FoundDiskFull { get; private set; }
 
     /// <summary>Writes and syncs. Throws <see cref="DiskFailedException"/> when a write or sync failed: the node stops.</summary>
@@ -49,7 +55,8 @@ public sealed class FlushGroup
     {
         WriteAndSync();
         if (Syncs && !FoundDiskFull)
-            _reached?.Write(EndOffset); // Before anybody hears of it, so that nothing acknowledged is above what the file says.
+            // Record the offset before any acknowledgment, so that no acknowledged write is beyond it.
+            _reached?.Write(EndOffset);
         _isDone = true;
     }
 

@@ -2,9 +2,12 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage;
 
-/// <summary>A segment of a log, for who copies its file. The bytes that are used never change once they are written.</summary>
-/// <param name="UsedBytes">Header included.</param>
-/// <param name="IsReplaced">The log as it is now does not need it any more.</param>
+/// <summary>
+/// Describes a log segment to code that copies its file, such as a backup. The used bytes never change once they are
+/// written.
+/// </summary>
+/// <param name="UsedBytes">The length of the used part of the segment, including its header.</param>
+/// <param name="IsReplaced">Whether the segment has been compacted, so that the current log no longer needs it.</param>
 public readonly record struct LogExtent(long Sequence, int UsedBytes, bool IsReplaced)
 {
     public bool HasRecords => UsedBytes > SegmentHeader.Bytes;

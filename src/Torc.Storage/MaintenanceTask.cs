@@ -4,8 +4,8 @@ using Torc.Storage.Disk;
 namespace Torc.Storage;
 
 /// <summary>
-/// One bounded step of background work: preparing a segment, writing a hint file, compaction, eviction, removal. Made under the
-/// lock, run outside it, ended under it. One at a time.
+/// One bounded step of background work, such as preparing, indexing, compacting, evicting or removing a segment. A task
+/// is created under the shard's lock, run outside it, and ended under it again. A store runs one task at a time.
 /// </summary>
 public abstract class MaintenanceTask
 {
@@ -13,12 +13,16 @@ public abstract class MaintenanceTask
     {
     }
 
-    /// <summary>The work outside the lock. Throws <see cref="DiskFailedException"/> when the node must stop.</summary>
+    /// <summary>
+    /// Does the work outside the lock. Throws <see cref="DiskFailedException"/> if the node must stop.
+    /// </summary>
     public abstract void Run(IDisk disk);
 
-    /// <summary>The work under the lock afterwards.</summary>
+    /// <summary>Completes the task under the lock, after <see cref="Run"/>.</summary>
     internal abstract void End(Instant now);
 
-    /// <summary>The segment in whose memory <see cref="Run"/> reads: no page of it may go meanwhile.</summary>
+    /// <summary>
+    /// The segment whose memory <see cref="Run"/> reads. Its pages must not be released until the task ends.
+    /// </summary>
     internal virtual Segments.Segment? Reads => null;
 }

@@ -5,10 +5,12 @@ public enum FindOutcome
     Found,
     NotFound,
 
-    /// <summary>The record may be on disk only: run the cold read outside the lock, then ask again with it.</summary>
+    /// <summary>
+    /// The record may be on disk only. Run the <see cref="ColdRead"/> outside the lock, and retry with it.
+    /// </summary>
     Cold,
 
-    /// <summary>The record is there but fails its checksum or cannot be read. Never to be taken for "not found".</summary>
+    /// <summary>The record is unreadable or fails its checksum. This must never be treated as "not found".</summary>
     Damaged,
 }
 
@@ -16,24 +18,31 @@ public enum PutOutcome
 {
     Done,
 
-    /// <summary>No space for another segment. Reads go on; deletes and compaction use the reserve; freed space heals it.</summary>
+    /// <summary>
+    /// There is no space for another segment. Reads still work, deletes and compaction use reserved space, and writes
+    /// resume once space is freed.
+    /// </summary>
     DiskFull,
 
-    /// <summary>Key or record above <see cref="StorageOptions.RecordBytesMax"/>.</summary>
+    /// <summary>The key or record exceeds <see cref="StorageOptions.RecordBytesMax"/>.</summary>
     TooLarge,
 
-    /// <summary>No prepared segment yet, or too many unflushed bytes: try again when a flush or a maintenance task ended.</summary>
+    /// <summary>
+    /// The next segment is not ready, or too much data is unflushed. Retry after a flush or a maintenance task has
+    /// ended.
+    /// </summary>
     Stalled,
 
     /// <summary>
-    /// A record on disk may be this key's. Call <see cref="ShardStore.Find"/> for the key first, in the same turn (which a
-    /// read-merge-write does anyway); a Put that directly follows it never says this.
+    /// The key may have a record that is only on disk. Call <see cref="ShardStore.Find"/> for the key first, without
+    /// releasing the lock before the put, as a read-merge-write does anyway. A put that directly follows a find never
+    /// has this outcome.
     /// </summary>
     Unresolved,
 
     /// <summary>
-    /// No memory for another key (<see cref="StorageOptions.DirectoryBytesMax"/>), or in memory mode for the record, and nothing to free. Reads go on, and what needs no more memory: replacing a
-    /// row by one as long, and deleting.
+    /// There is no memory for another key (<see cref="StorageOptions.DirectoryBytesMax"/>) or, in memory mode, for the
+    /// record, and none can be freed. Reads, deletes and overwrites that do not grow a row still work.
     /// </summary>
     MemoryFull,
 }
@@ -43,7 +52,7 @@ public enum ScanOutcome
     /// <summary>Every record of the range was visited.</summary>
     Done,
 
-    /// <summary>Nothing was visited: run the cold read outside the lock, then ask again with it.</summary>
+    /// <summary>Nothing was visited. Run the <see cref="ColdRead"/> outside the lock, and retry with it.</summary>
     Cold,
 
     /// <summary>Every readable record was visited, and at least one could not be read.</summary>
@@ -60,6 +69,8 @@ public enum OpenOutcome
     /// <summary>The directory holds files that are not this shard's log. Nothing was changed.</summary>
     OtherData,
 
-    /// <summary>Whose log it is cannot be read, maybe for the moment. Nothing was changed.</summary>
+    /// <summary>
+    /// The headers that identify the log are unreadable, perhaps only temporarily. Nothing was changed.
+    /// </summary>
     Unreadable,
 }

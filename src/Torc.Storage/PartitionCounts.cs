@@ -2,12 +2,15 @@ using Torc.Base;
 
 namespace Torc.Storage;
 
-/// <summary>Totals of one (keyspace, partition).</summary>
-/// <param name="Records">Keys with a record, tombstones included.</param>
-/// <param name="Live">Keys whose record is no tombstone (expired ones included).</param>
-/// <param name="WithDeadline">Records with a deadline.</param>
-/// <param name="Bytes">Bytes of those records, headers included.</param>
-/// <param name="VersionMax">At least the greatest version among them; never falls while the store is open, a dropped partition excepted.</param>
+/// <summary>The record totals of one (keyspace, partition).</summary>
+/// <param name="Records">The number of keys with a record, including tombstones.</param>
+/// <param name="Live">The number of keys that are not deleted, including expired keys.</param>
+/// <param name="WithDeadline">The number of records with an expiry time.</param>
+/// <param name="Bytes">The total size of all records, including their headers.</param>
+/// <param name="VersionMax">
+/// An upper bound on the records' versions. It never decreases while the store is open, unless the partition is
+/// dropped.
+/// </param>
 public readonly record struct PartitionCounts(long Records, long Live, long WithDeadline, long Bytes, Unsigned128 VersionMax)
 {
     /// <summary>Records with <see cref="RecordFlags.HasFieldDeadlines"/>.</summary>

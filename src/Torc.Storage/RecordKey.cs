@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Storage;
 
-/// <summary>Names one record: keyspace, partition, key, and the key's hash, computed once.</summary>
+/// <summary>Identifies a record by its keyspace, partition and key, and caches the key's hash.</summary>
 public readonly ref struct RecordKey
 {
     public RecordKey(byte keyspace, ushort partition, ReadOnlySpan<byte> key)
@@ -10,7 +10,7 @@ public readonly ref struct RecordKey
     {
     }
 
-    /// <summary>Takes the hash from a caller that has it; it must be <see cref="StableHash.Hash64"/> of the key.</summary>
+    /// <summary>Uses a precomputed hash, which must be <see cref="StableHash.Hash64"/> of the key.</summary>
     public RecordKey(byte keyspace, ushort partition, ulong hash, ReadOnlySpan<byte> key)
     {
         Check.Deep(hash == StableHash.Hash64(key));

@@ -4,18 +4,20 @@ using Torc.Storage.Segments;
 namespace Torc.Storage;
 
 /// <summary>
-/// Where <see cref="ShardStore.Find"/> found a key's record, or that there is none. Given to a put of the same key it saves the second
-/// probe of the directory. It is a hint only: a place that a later change of the store made stale, one of another key and
-/// the default one are noticed, and looked up again.
+/// The location at which <see cref="ShardStore.Find"/> found a key's record, or the fact that there is none. Passing it
+/// to a put of the same key saves a second directory lookup. It is only a hint: the store repeats the lookup if the
+/// location is stale, belongs to another key, or is the default value.
 /// </summary>
 public struct RecordPlace
 {
-    /// <summary>How often the store had changed when the place was right; no store has ever changed zero times.</summary>
+    /// <summary>
+    /// The store's change counter at the time of the lookup. It is never 0, so a default value is stale.
+    /// </summary>
     internal long Stamp;
     internal ulong Hash;
     internal PartitionState? Partition;
 
-    /// <summary>Null: the key has no record.</summary>
+    /// <summary>The record's segment, or null if the key has no record.</summary>
     internal Segment? Segment;
     internal long Address;
     internal int Size;

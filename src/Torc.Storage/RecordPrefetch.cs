@@ -3,8 +3,8 @@ using Torc.Storage.Directory;
 namespace Torc.Storage;
 
 /// <summary>
-/// How far a key's record has been brought towards the processor's cache; see <see cref="ShardStore.Prefetch"/>. Holds no references.
-/// Forget it when the store changes.
+/// The progress of prefetching a key's record into the CPU cache; see <see cref="ShardStore.Prefetch"/>. It has no
+/// managed references, and must be discarded when the store changes.
 /// </summary>
 public unsafe struct RecordPrefetch
 {
@@ -13,22 +13,27 @@ public unsafe struct RecordPrefetch
 
     internal DirectoryPrefetch Way;
 
-    /// <summary>The key, while its partition's directory is being loaded.</summary>
+    /// <summary>
+    /// Identifies the key, with the next two fields, while its partition's directory is being prefetched.
+    /// </summary>
     internal ulong Hash;
     internal ushort Partition;
     internal byte Keyspace;
     internal bool AwaitsDirectory;
 
-    /// <summary>Where the way leads.</summary>
+    /// <summary>The ID of the key directory that is being searched.</summary>
     internal int Directory;
 
-    /// <summary>The record will make way for another, appended one: little of it is looked at, and it is marked dead.</summary>
+    /// <summary>
+    /// Whether a newly appended record will replace this one. Its entry in the segment's bitmap of dead records is then
+    /// prefetched too.
+    /// </summary>
     internal bool IsReplaced;
 
-    /// <summary>There is more to ask the memory for.</summary>
+    /// <summary>Whether the prefetch has more steps.</summary>
     public readonly bool IsUnderWay => AwaitsDirectory || Way.IsUnderWay;
 
-    /// <summary>There is nothing to ask for.</summary>
+    /// <summary>Ends the prefetch.</summary>
     public void End()
     {
         AwaitsDirectory = false;

@@ -1,6 +1,6 @@
 namespace Torc.Storage;
 
-/// <summary>What a caller is about to do with a record.</summary>
+/// <summary>Whether a caller is about to read or write a record.</summary>
 public enum RecordUse
 {
     Read,

@@ -6,35 +6,38 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage;
 
-/// <summary>What the store needs to know of a record to count it. Persisted; frozen by a test.</summary>
+/// <summary>
+/// The properties of a record that the store keeps counts of. The values are persisted and frozen by a test.
+/// </summary>
 [Flags]
 public enum RecordFlags : byte
 {
     None = 0,
 
-    /// <summary>A delete: kept, but not counted as a live key.</summary>
+    /// <summary>The record represents a delete. It is stored, but not counted as a live key.</summary>
     Tombstone = 1,
 
+    /// <summary>The key or some of its fields have an expiry time (a deadline).</summary>
     HasDeadline = 2,
 
     /// <summary>
-    /// Parts of the row have their own deadlines. It implies <see cref="HasDeadline"/>. Releases before cluster level 7
-    /// reject a record with this flag.
+    /// Fields of the row have their own expiry times. This implies <see cref="HasDeadline"/>. Releases before cluster
+    /// level 7 reject a record with this flag.
     /// </summary>
     HasFieldDeadlines = 4,
 }
 
 /// <summary>
-/// A record where it lies: valid until the lock is left or the store is next called, whichever is first. It is decoded
-/// member by member when asked: most callers want two or three.
+/// A zero-copy view of a record, which is valid until the shard's lock is released or the store is called again. Fields
+/// are decoded on demand, because most callers need only two or three.
 /// </summary>
-/// <remarks>Its maker fills it in place, and it is handed on by reference: a copy of it costs more than the look-up that it tells of.</remarks>
+/// <remarks>It is filled in place and passed by reference, because copying it costs more than the lookup.</remarks>
 public ref struct RecordView
 {
     internal ReadOnlySpan<byte> Record;
     internal RecordPlace FoundAt;
 
-    /// <summary>Of a record that a scan met.</summary>
+    /// <summary>Creates a view of a record that a scan has found.</summary>
     internal RecordView(ulong hash, ReadOnlySpan<byte> record, long endOffset, Segment segment)
     {
         Record = record;
@@ -48,7 +51,10 @@ public ref struct RecordView
 
     public readonly ReadOnlySpan<byte> Row => Record.IsEmpty ? default : RecordCodec.Row(Record);
 
-    /// <summary>The row, when it is kept in a form of its own; <see cref="Row"/> has its summary then.</summary>
+    /// <summary>
+    /// The row's in-memory data structure if it is a large row, and otherwise null. For a large row, <see cref="Row"/>
+    /// contains only its summary.
+    /// </summary>
     public readonly ILargeRow? Large => FoundAt.Segment?.Large?.Use();
 
     /// <summary>Whether there is a <see cref="Large"/> row. This does not mark it as used.</summary>
@@ -58,26 +64,31 @@ public ref struct RecordView
 
     public readonly RecordFlags Flags => Record.IsEmpty ? default : RecordCodec.Flags(Record);
 
-    /// <summary>The log offset after the record: it is durable once <see cref="ShardStore.DurableOffset"/> reached this.</summary>
+    /// <summary>
+    /// The log offset of the record's end. It is durable once <see cref="ShardStore.DurableOffset"/> reaches this.
+    /// </summary>
     public long EndOffset { readonly get; internal set; }
 
-    /// <summary>Where the record begins in the log; no other record ever does.</summary>
+    /// <summary>The log offset of the record's start, which identifies it uniquely.</summary>
     public readonly long Offset => EndOffset - Record.Length;
 
-    /// <summary>For a put of the same key in the same turn. Also that of a key that was not found, all else is empty then. A scan knows no places.</summary>
+    /// <summary>
+    /// The location to pass to a put of the same key before the lock is released. It is set even if the key was not
+    /// found, in which case all other members are empty. Views from a scan have no usable location.
+    /// </summary>
     [UnscopedRef]
     public readonly ref readonly RecordPlace Place => ref FoundAt;
 }
 
-/// <summary>Takes the records of a <see cref="ShardStore.Scan"/>.</summary>
+/// <summary>Receives the records of a <see cref="ShardStore.Scan"/>.</summary>
 public interface IScanVisitor
 {
-    /// <summary>Whether <see cref="Wants"/> is to be asked of each record.</summary>
+    /// <summary>Whether the scan should call <see cref="Wants"/> for each record.</summary>
     bool IsChoosy => false;
 
     /// <summary>
-    /// Whether the record of a key is to be visited. It is asked in no order, and of keys next to the range, too. A record that is not wanted costs little more than
-    /// the look at its key.
+    /// Whether to visit the record of a key. It is called in no particular order, and also for keys just outside the
+    /// range. A skipped record costs little more than reading its key.
     /// </summary>
     bool Wants(ReadOnlySpan<byte> key) => true;
 
@@ -85,8 +96,9 @@ public interface IScanVisitor
     void Visit(in RecordView record);
 
     /// <summary>
-    /// A record that begins at an offset of the log cannot be read. Its hash is not known, so that it may lie in a neighbouring range. Called before the records of the
-    /// range; must not call the store. Most learn enough from <see cref="ScanOutcome.Damaged"/>.
+    /// Reports that the record at a log offset is unreadable. Its hash is unknown, so it may belong to a neighboring
+    /// range. Called before the records of the range, and must not call the store. Most visitors only need
+    /// <see cref="ScanOutcome.Damaged"/>.
     /// </summary>
     void VisitUnreadable(long offset)
     {

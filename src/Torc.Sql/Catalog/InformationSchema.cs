@@ -5,15 +5,22 @@ using static Torc.Sql.Catalog.CatalogTables;
 
 namespace Torc.Sql.Catalog;
 
-/// <summary>The catalogue of the SQL standard. It lists the user's tables, and not itself.</summary>
+/// <summary>
+/// The SQL standard's <c>information_schema</c>, which lists the user's tables but not its own. Columns are declared in
+/// groups of one type: <c>column=value</c> is a constant, <c>column?</c> is always null, and each row supplies the
+/// other values (see <see cref="CatalogTable"/>).
+/// </summary>
 internal static class InformationSchema
 {
-    private const string OfTable = "table_catalog=torc table_schema=public table_name", OfConstraint = "constraint_catalog=torc constraint_schema=public constraint_name";
+    private const string OfTable = "table_catalog=torc table_schema=public table_name",
+        OfConstraint = "constraint_catalog=torc constraint_schema=public constraint_name";
 
     public static readonly CatalogTable[] Tables =
     [
-        new("schemata", "name: catalog_name=torc schema_name schema_owner", static session => Relation.Namespaces.Select(schema => Row(schema.Name, session.Host.User))),
-        new("tables", $"name: {OfTable}; varchar: table_type is_insertable_into=YES is_typed=NO", static session => session.Tables.Select(static table => Row(table.Name, "BASE TABLE"))),
+        new("schemata", "name: catalog_name=torc schema_name schema_owner",
+            static session => Relation.Namespaces.Select(schema => Row(schema.Name, session.Host.User))),
+        new("tables", $"name: {OfTable}; varchar: table_type is_insertable_into=YES is_typed=NO",
+            static session => session.Tables.Select(static table => Row(table.Name, "BASE TABLE"))),
         new(
             "columns",
             $"""
@@ -30,17 +37,24 @@ internal static class InformationSchema
             static session => Keys(session).Select(static key => Row(key.Name, key.Owner!.Name, "PRIMARY KEY"))),
         new("key_column_usage", $"name: {OfConstraint} {OfTable} column_name; int4: ordinal_position=1 position_in_unique_constraint?", KeyColumns),
         new("constraint_column_usage", $"name: {OfConstraint} {OfTable} column_name", KeyColumns),
-        new("referential_constraints", $"name: {OfConstraint} unique_constraint_catalog unique_constraint_schema unique_constraint_name; varchar: match_option update_rule delete_rule"),
+        new("referential_constraints",
+            $"name: {OfConstraint} unique_constraint_catalog unique_constraint_schema "
+            + "unique_constraint_name; varchar: match_option update_rule delete_rule"),
         new("check_constraints", $"name: {OfConstraint}; varchar: check_clause"),
         new("views", $"name: {OfTable}; varchar: view_definition check_option is_updatable"),
         new("routines", "name: specific_schema specific_name routine_catalog routine_schema routine_name; varchar: routine_type data_type routine_definition"),
-        new("sequences", "name: sequence_catalog sequence_schema sequence_name; varchar: data_type start_value minimum_value maximum_value increment cycle_option"),
-        new("triggers", "name: trigger_catalog trigger_schema trigger_name event_object_schema event_object_table; varchar: event_manipulation action_statement action_timing"),
+        new("sequences",
+            "name: sequence_catalog sequence_schema sequence_name; "
+            + "varchar: data_type start_value minimum_value maximum_value increment cycle_option"),
+        new("triggers",
+            "name: trigger_catalog trigger_schema trigger_name event_object_schema event_object_table; "
+            + "varchar: event_manipulation action_statement action_timing"),
     ];
 
     private static IEnumerable<Relation> Keys(ISessionFacts session) => Relation.Indexes(session).Where(static index => index.IsKeyIndex);
 
-    private static IEnumerable<object?[]> KeyColumns(ISessionFacts session) => Keys(session).Select(static key => Row(key.Name, key.Owner!.Name, key.Columns[0].Name));
+    private static IEnumerable<object?[]> KeyColumns(ISessionFacts session) =>
+        Keys(session).Select(static key => Row(key.Name, key.Owner!.Name, key.Columns[0].Name));
 
     private static object?[] Column(Table table, TableColumn column, int place)
     {
@@ -54,7 +68,8 @@ internal static class InformationSchema
             _ => (null, null, null),
         };
         return Row(
-            table.Name, column.Name, place, column.Declaration?.DefaultText, column.IsNotNull ? "NO" : "YES", type.Element is null ? type.Title : "ARRAY", type.Family == Family.Text ? length : null,
+            table.Name, column.Name, place, column.Declaration?.DefaultText, column.IsNotNull ? "NO" : "YES",
+            type.Element is null ? type.Title : "ARRAY", type.Family == Family.Text ? length : null,
             number.Digits, number.Radix, number.Scale, type.Family switch { Family.Date => 0, Family.Timestamp or Family.Interval => 6, _ => null },
             type.Name, isCounted ? "YES" : "NO", isCounted ? "BY DEFAULT" : null);
     }

@@ -4,14 +4,17 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Catalog;
 
-/// <summary>A table, a table of the catalogue or an index, as <c>pg_class</c> lists them.</summary>
-/// <param name="Owner">The table that it is or belongs to; null for one of the catalogue.</param>
+/// <summary>An entry of <c>pg_class</c>: a user table, a catalog table or an index.</summary>
+/// <param name="Owner">The user table that this relation represents or indexes, or null for a catalog table.</param>
 internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnlyList<(string Name, SqlType Type)> Columns, Table? Owner)
 {
-    /// <summary>The numbers that PostgreSQL has for these.</summary>
+    /// <summary>The OIDs of the three schemas, the owning role and two access methods, as in PostgreSQL.</summary>
     public const long Catalog = 11, Public = 2_200, Information = 13_000, User = 10, Heap = 2, Btree = 403;
 
-    /// <summary>What is added to a table's number. The key has an index and a constraint; one more index stands for all indexed columns.</summary>
+    /// <summary>
+    /// Offsets from a table's OID to the OIDs of its primary key index, its primary key constraint, and the single
+    /// search index that represents all indexed columns.
+    /// </summary>
     public const long KeyIndex = 1, KeyConstraint = 2, SearchIndex = 3;
 
     public const string Database = "torc";
@@ -26,11 +29,12 @@ internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnly
 
     public string ColumnList => string.Join(", ", Columns.Select(static column => TextFunctions.QuoteName(column.Name)));
 
-    /// <summary>Of an index. psql shows what follows USING.</summary>
+    /// <summary>The CREATE INDEX statement of an index. psql displays the part after USING.</summary>
     public string Definition =>
-        $"CREATE {(IsKeyIndex ? "UNIQUE " : "")}INDEX {TextFunctions.QuoteName(Name)} ON public.{TextFunctions.QuoteName(Owner!.Name)} USING {(IsKeyIndex ? "btree" : "search")} ({ColumnList})";
+        $"CREATE {(IsKeyIndex ? "UNIQUE " : "")}INDEX {TextFunctions.QuoteName(Name)} "
+        + $"ON public.{TextFunctions.QuoteName(Owner!.Name)} USING {(IsKeyIndex ? "btree" : "search")} ({ColumnList})";
 
-    /// <summary>The places of an index's columns in its table, from 1, as an array.</summary>
+    /// <summary>The one-based positions of an index's columns in its table, as an SQL array.</summary>
     public string Places => Arrays.Write(Columns.Select(column => (object)(1L + Owner!.Shown.TakeWhile(own => own.Name != column.Name).Count())));
 
     public static IEnumerable<Relation> All(ISessionFacts session) => [.. session.Tables.SelectMany(Of), .. CatalogTables.Relations];
@@ -40,16 +44,20 @@ internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnly
     public static Relation? Find(long oid, ISessionFacts session) => CatalogTables.Relations.FirstOrDefault(relation => relation.Oid == oid)
         ?? session.Tables.Where(table => oid - table.Oid is >= 0 and <= SearchIndex).SelectMany(Of).FirstOrDefault(relation => relation.Oid == oid);
 
-    /// <summary>Each column that * has, with its place from 1.</summary>
+    /// <summary>
+    /// Lists the columns that <c>SELECT *</c> returns for each table, with their one-based positions.
+    /// </summary>
     public static IEnumerable<(Table Table, TableColumn Column, int Place)> ColumnsOfTables(ISessionFacts session) =>
         session.Tables.SelectMany(static table => table.Shown.Select((column, place) => (table, column, place + 1)));
 
-    /// <summary>Null for a column of an index or of the catalogue.</summary>
+    /// <summary>Returns the definition of a column, or null if this relation is an index or a catalog table.</summary>
     public TableColumn? FindColumn(string name) => IsIndex ? null : Owner?.Find(name, -1);
 
     private static IEnumerable<Relation> Of(Table table)
     {
-        Relation With(long offset, string suffix, IEnumerable<TableColumn> columns) => new(table.Oid + offset, table.Name + suffix, Public, [.. columns.Select(static column => (column.Name, column.Type))], table);
+        Relation With(long offset, string suffix, IEnumerable<TableColumn> columns) =>
+            new(table.Oid + offset, table.Name + suffix, Public,
+            [.. columns.Select(static column => (column.Name, column.Type))], table);
 
         yield return With(0, "", table.Shown);
         if (!table.Key.IsHidden)

@@ -34,7 +34,7 @@ internal static class ArrayFunctions
 
     private static object?[] ItemsOrNone(in Arguments a, int place) => a.Values[place] is null ? [] : a.Items(place);
 
-    /// <summary>Leaves out nulls, which equal nothing here.</summary>
+    /// <summary>Returns the items of an array argument as a set, without nulls, because a null never matches.</summary>
     private static SortedSet<object?> SetOf(in Arguments a, int place) =>
         new(a.Items(place).OfType<object>(), ValueOrder.Of(a.Types[place].Element!));
 

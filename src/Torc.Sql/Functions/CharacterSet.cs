@@ -14,7 +14,7 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
     private static readonly Rune Emoji = new(0x1F600);
     private static readonly string[] WordCategories = ["L", "Mn", "Nd", "Pc"];
 
-    /// <summary>In the order of <see cref="System.Globalization.UnicodeCategory"/>.</summary>
+    /// <summary>Unicode category codes, indexed by <see cref="System.Globalization.UnicodeCategory"/>.</summary>
     private static readonly string[] Categories =
         "Lu Ll Lt Lm Lo Mn Mc Me Nd Nl No Zs Zl Zp Cc Cf Cs Co Pc Pd Ps Pe Pi Pf Po Sm Sc Sk So Cn".Split(' ');
 
@@ -45,7 +45,7 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
 
     public static bool IsWord(Rune letter) => HasCategory(letter, WordCategories);
 
-    /// <summary>Only for supplementary characters.</summary>
+    /// <summary>Whether the set matches a character, which must be above U+FFFF.</summary>
     public bool Contains(Rune letter) => isNegated != (Lists(letter) || (ignoresCase && ListsOtherCase(letter)));
 
     public void AddRange(int first, int last)
@@ -61,7 +61,7 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
         }
     }
 
-    /// <param name="name">As it is written in a pattern, such as <c>\w</c> or <c>[:alpha:]</c>.</param>
+    /// <param name="name">The class as written in a pattern, such as <c>\w</c> or <c>[:alpha:]</c>.</param>
     public void AddClass(string name)
     {
         (string members, string[] categories) = name switch

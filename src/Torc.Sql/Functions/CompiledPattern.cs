@@ -18,7 +18,7 @@ internal sealed partial class CompiledPattern
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Most statements have one pattern, and use it for each row.</summary>
+    /// <summary>Caches the last pattern, because most statements apply a single pattern to every row.</summary>
     private static CompiledPattern? _last;
 
     private readonly (string Pattern, string Flags) _source;
@@ -27,7 +27,10 @@ internal sealed partial class CompiledPattern
     private readonly int _groupCount;
     private readonly bool _isApproximate;
 
-    /// <summary>With no alternatives and only one repeated character to decide on, .NET finds the same match.</summary>
+    /// <summary>
+    /// Whether the pattern has no alternation and at most one variable-length repetition, of a single character. .NET
+    /// then finds the same match as PostgreSQL.
+    /// </summary>
     private readonly bool _isSimple;
 
     private CompiledPattern(string pattern, string flags)
@@ -48,7 +51,8 @@ internal sealed partial class CompiledPattern
             node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None }
                 or PatternNode.Repeat { Parts: [not PatternNode.Atom] })];
         _isSimple = decisions is [] or [PatternNode.Repeat { Parts: [PatternNode.Atom] }]
-            && _root.Descendants.OfType<PatternNode.Capture>().Count() == _groupCount; // {0} drops its groups
+            // a {0} quantifier drops its groups from the tree
+            && _root.Descendants.OfType<PatternNode.Capture>().Count() == _groupCount;
     }
 
     public static CompiledPattern Of(string pattern, string flags)
@@ -109,7 +113,10 @@ internal sealed partial class CompiledPattern
             : MatchAt(found.Index);
     }
 
-    /// <summary>Returns null if .NET can search the text.</summary>
+    /// <summary>
+    /// Finds all match starts with <see cref="PatternMatcher"/> if .NET would misread a surrogate pair in the text.
+    /// Returns null if .NET can search the text.
+    /// </summary>
     private List<int>? FindStartsIfMisread(string text, Budget budget)
     {
         bool isMisread = text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF')

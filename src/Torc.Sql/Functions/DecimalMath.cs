@@ -99,7 +99,10 @@ internal static class DecimalMath
         return (int)Math.Log10(Math.Abs(BigInteger.Log(leading.Units) - (leading.Scale * Math.Log(10))));
     }
 
-    /// <summary>Halves the exponent until the Taylor series converges quickly, and squares the sum as often.</summary>
+    /// <summary>
+    /// Computes e to the given power. Halves the exponent repeatedly so that the Taylor series converges quickly, and
+    /// then squares the sum once for each halving.
+    /// </summary>
     private static BigDecimal ExpToScaleOf(BigDecimal exponent, int inputScale)
     {
         const int Halvings = 24;

@@ -24,15 +24,15 @@ internal static class JsonEdits
             ? value
             : throw Scalar.Refusal("cannot change a part of a scalar JSON value");
 
-    /// <summary>Removes the members with these names, or the items that are these strings.</summary>
+    /// <summary>Removes the given keys from an object, or the matching string items from an array.</summary>
     private static string Without(JsonElement value, HashSet<object?> names) => value.ValueKind == JsonValueKind.Object
         ? ObjectOf(MembersOf(value).Where(member => !names.Contains(member.Key)))
         : ArrayOf(value.EnumerateArray()
             .Where(item => item.ValueKind != JsonValueKind.String || !names.Contains(item.GetString()))
             .Select(JsonValues.Normal));
 
-    /// <param name="replacement">Null deletes the value at the end of the path.</param>
-    /// <param name="mayAdd">The last step may name a member or an item that does not exist yet.</param>
+    /// <param name="replacement">The new JSON value at the end of the path, or null to delete the value.</param>
+    /// <param name="mayAdd">Whether the last path element may create a member or item that does not exist.</param>
     private static string Edited(JsonElement value, ReadOnlySpan<object?> path, string? replacement, bool mayAdd)
     {
         if (path.IsEmpty || value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array))

@@ -3,7 +3,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>The parts of a json value keep their exact text, and those of a jsonb value are normalized.</summary>
+/// <summary>
+/// The JSON functions and operators. Values extracted from <c>json</c> keep their exact text, and values extracted from
+/// <c>jsonb</c> are normalized.
+/// </summary>
 internal static class JsonFunctions
 {
     public static IEnumerable<Scalar> All =>
@@ -67,13 +70,13 @@ internal static class JsonFunctions
         ? value
         : throw Scalar.Refusal($"the value is not a JSON {kind.ToString().ToLowerInvariant()}");
 
-    /// <param name="isPath">A text may spell the place in an array.</param>
+    /// <param name="isPath">Whether a text step such as "0" may also be an array index, as with <c>#></c>.</param>
     private static JsonElement? At(in Arguments a, object?[] steps, bool isPath = false)
     {
         JsonElement value = Root(a);
         if (steps is [0L or -1L] && a.Types[0] == SqlType.Jsonb
             && value.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object))
-            return value; // jsonb keeps a scalar as an array of one item
+            return value; // jsonb treats a scalar as an array of one item
         foreach (object? step in steps)
         {
             long? place = step as long? ?? (isPath && long.TryParse(step as string, out long spelled) ? spelled : null);
@@ -97,14 +100,16 @@ internal static class JsonFunctions
         session.Budget.Check();
         return (whole.ValueKind, part.ValueKind) switch
         {
-            (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member => whole.TryGetProperty(member.Name, out JsonElement own) && Contains(own, member.Value, session)),
+            (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member =>
+                whole.TryGetProperty(member.Name, out JsonElement own)
+                && Contains(own, member.Value, session)),
             (JsonValueKind.Array, JsonValueKind.Array) => part.EnumerateArray().All(item => whole.EnumerateArray().Any(own => Contains(own, item, session))),
             (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => whole.EnumerateArray().Any(own => AreEqual(own, part)),
             _ => AreEqual(whole, part),
         };
     }
 
-    /// <summary>The part is neither an object nor an array, or the whole is another kind.</summary>
+    /// <summary>Compares two scalars, or two values of different kinds. Numbers are compared by value.</summary>
     private static bool AreEqual(JsonElement whole, JsonElement part) => whole.ValueKind == part.ValueKind
         && (part.ValueKind == JsonValueKind.Number
             ? (Decimals.Of(whole.GetRawText()) - Decimals.Of(part.GetRawText())).Sign == 0
@@ -122,5 +127,6 @@ internal static class JsonFunctions
 
     private static string BuildObject(Arguments a) => a.Count % 2 != 0 ? throw Scalar.Refusal("argument list must have even number of elements")
         : $"{{{TextFunctions.Joined(", ", Enumerable.Range(0, a.Count / 2).Select(pair =>
-            $"{JsonValues.Quote(a.Shown(2 * pair) ?? throw Scalar.Refusal("a key must not be null"))} : {JsonValues.Of(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
+            $"{JsonValues.Quote(a.Shown(2 * pair) ?? throw Scalar.Refusal("a key must not be null"))} : "
+            + $"{JsonValues.Of(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
 }

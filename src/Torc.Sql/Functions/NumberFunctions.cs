@@ -5,7 +5,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>Where a function has both forms, the one for float8 comes first, because integers use that one.</summary>
+/// <summary>
+/// The mathematical functions. The float8 overload of a function is listed before the numeric overload, because integer
+/// arguments must resolve to float8.
+/// </summary>
 internal static class NumberFunctions
 {
     private const int SeriesMax = 5_000_000;
@@ -62,7 +65,7 @@ internal static class NumberFunctions
         },
     ];
 
-    /// <summary>Call this before a series of about that many rows is generated.</summary>
+    /// <summary>Throws if a series would have too many rows. Call it with an estimate before generating them.</summary>
     public static void RequireShortSeries(double rows)
     {
         if (rows > SeriesMax)
@@ -104,7 +107,9 @@ internal static class NumberFunctions
         : number == 0 ? Math.Pow(number, exponent)
         : Checked(Math.Pow(number, exponent), double.IsInfinity(number) ? number : exponent);
 
-    /// <summary>For a result that is infinite or zero only if an argument is infinite.</summary>
+    /// <summary>
+    /// Throws on overflow or underflow: the result may be infinite or zero only if the argument is infinite.
+    /// </summary>
     private static double Checked(double result, double argument) =>
         Numbers.Checked(result, SqlType.Float8, double.IsInfinity(argument), double.IsInfinity(argument));
 

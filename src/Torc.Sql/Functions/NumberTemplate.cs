@@ -47,7 +47,10 @@ internal static partial class NumberTemplate
                 hint: "Cast the number to numeric.");
     }
 
-    /// <summary>Fills the pattern from the right, up to the first digit or to the pattern's first 0.</summary>
+    /// <summary>
+    /// Inserts group separators and leading zeros. Fills the pattern from the right until the digits are used up and
+    /// the pattern's leftmost 0 has been reached.
+    /// </summary>
     private static string Grouped(string digits, string pattern)
     {
         var text = new StringBuilder();

@@ -68,7 +68,10 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         }
     }
 
-    /// <summary>Adjacent items without groups choose their length together, unless they differ in greed.</summary>
+    /// <summary>
+    /// Records the groups in a sequence of items. Adjacent items without groups are matched as one piece, unless some
+    /// are greedy and others are not.
+    /// </summary>
     private void CaptureItems(PatternNode[] items, int start, int end)
     {
         while (Array.Exists(items, static item => item.HasGroups))
@@ -146,7 +149,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         return [.. reached];
     }
 
-    /// <summary>Returns -1 if the atom does not match here.</summary>
+    /// <summary>Returns the position after matching the atom, or -1 if the atom does not match here.</summary>
     private int Step(PatternNode.Atom atom, int at, int limit, bool isForward)
     {
         CountStep();

@@ -128,7 +128,7 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
             bool isRange = pattern.AsSpan(_at) is ['-', not ']', ..] and not ['-', '[', ':', ..];
             set.AddRange(first, isRange && Take("-") ? Character() : first);
             if (pattern.AsSpan(_at) is ['-', '[', not (':' or ']'), ..])
-                throw new NotSupportedException(); // a subtraction in .NET, and an error in PostgreSQL
+                throw new NotSupportedException(); // class subtraction in .NET, an error in PostgreSQL
         }
         while (!Take("]"));
         return set;

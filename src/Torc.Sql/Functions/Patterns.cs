@@ -32,12 +32,14 @@ internal static partial class Patterns
         : !a.Text(2).Contains('g', StringComparison.Ordinal) ? a.Text(2)
         : throw Scalar.Refusal("this function does not support the flag g: use regexp_matches");
 
-    /// <summary>The first two arguments are the text and the pattern.</summary>
+    /// <summary>
+    /// Finds the first match, or all matches with the flag g. The first two SQL arguments are the text and the pattern.
+    /// </summary>
     private static IEnumerable<Range?[]> Matches(in Arguments a, string flags) =>
         CompiledPattern.Of(a.Text(1), flags).Matches(a.Text(0), a.Session.Budget)
             .Take(flags.Contains('g', StringComparison.Ordinal) ? int.MaxValue : 1);
 
-    /// <summary>Returns the whole match if the pattern has no groups.</summary>
+    /// <summary>Returns the text of each capture group, or the entire match if the pattern has no groups.</summary>
     private static IEnumerable<string?> Groups(string text, Range?[] found) =>
         found.Skip(found.Length > 1 ? 1 : 0).Select(group => group is { } range ? text[range] : null);
 
@@ -88,7 +90,10 @@ internal static partial class Patterns
         return plain.ToString();
     }
 
-    /// <summary>After a mismatch it goes on one letter further behind the last %.</summary>
+    /// <summary>
+    /// Matches a LIKE pattern. After a mismatch, it backtracks to the last % and lets that wildcard consume one more
+    /// character.
+    /// </summary>
     private static bool IsLike(string text, string pattern, Budget budget)
     {
         int at = 0, next = 0, behindAny = -1, anyEnd = 0;

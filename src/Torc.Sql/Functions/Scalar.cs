@@ -5,22 +5,22 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>What functions and the catalogue know of their session.</summary>
+/// <summary>The session state that is available to functions and catalog tables.</summary>
 internal interface ISessionFacts
 {
     ISqlHost Host { get; }
 
-    /// <summary>When the transaction began, or else the statement.</summary>
+    /// <summary>The start time of the transaction, or of the statement if no transaction is open.</summary>
     long NowMicros { get; }
 
-    /// <summary>Of the statement that runs.</summary>
+    /// <summary>The time, row and memory limits of the running statement.</summary>
     Budget Budget { get; }
 
     IReadOnlyList<Table> Tables { get; }
 
     IEnumerable<(string Name, string Value)> Settings { get; }
 
-    /// <summary>Null when there is none of that name.</summary>
+    /// <summary>Returns the value of a setting, or null if the setting does not exist.</summary>
     string? FindSetting(string name);
 
     void Set(string name, string? value, bool isLocal);
@@ -47,14 +47,16 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 
     public object?[] Items(int place) => Arrays.Read(Text(place));
 
-    /// <summary>As PostgreSQL shows it; null for a null.</summary>
+    /// <summary>Returns an argument in PostgreSQL's text format, or null if the argument is null.</summary>
     public string? Shown(int place) => Values[place] is { } value ? TextForm.Format(value, Types[place]) : null;
 }
 
 /// <summary>
-/// A function or an operator that SQLite has not, or has with another meaning. Its signature reads <c>name(type, type?, type...) result</c>. Beside names of types there are
-/// <c>any</c>, <c>number</c>, <c>time</c> and <c>array</c>, which take an argument as it is, and the result <c>same</c>, which is the type of the first of these.
-/// An <c>element</c> and the items of all <c>array</c> arguments are converted to one type.
+/// A function or operator that SQLite lacks or defines differently from PostgreSQL. Its signature has the form
+/// <c>name(type, type?, type...) result</c>, where <c>?</c> marks an optional parameter and <c>...</c> a variadic one.
+/// The pseudo-types <c>any</c>, <c>number</c>, <c>time</c> and <c>array</c> accept an argument without converting it,
+/// and the result type <c>same</c> is the type of the first such argument. An <c>element</c> argument and the items of
+/// all <c>array</c> arguments are converted to a common type.
 /// </summary>
 internal sealed class Scalar
 {
@@ -63,11 +65,14 @@ internal sealed class Scalar
     private readonly string[] _parameters;
     private readonly Func<Arguments, object?> _body;
 
-    /// <param name="body">Besides values, it may return a bool, an int, a BigDecimal or an Interval.</param>
+    /// <param name="body">
+    /// The implementation. It returns an SQL value, or a bool, int, BigDecimal or Interval that is converted to one.
+    /// </param>
     public Scalar(string signature, Func<Arguments, object?> body)
     {
         string[] parts = signature.Split('(', ')');
-        (Signature, Names, _parameters, Result, _body) = (signature, parts[0].Split(' '), parts[1].Split(", ", StringSplitOptions.RemoveEmptyEntries), parts[2].Trim(), body);
+        (Signature, Names, _parameters, Result, _body) = (signature, parts[0].Split(' '),
+            parts[1].Split(", ", StringSplitOptions.RemoveEmptyEntries), parts[2].Trim(), body);
     }
 
     public string Signature { get; }
@@ -76,30 +81,33 @@ internal sealed class Scalar
 
     public string Result { get; }
 
-    /// <summary>Otherwise a null among the arguments is the result.</summary>
+    /// <summary>Whether the body handles null arguments. If false, any null argument makes the result null.</summary>
     public bool TakesNulls { get; init; }
 
     public bool IsVolatile { get; init; }
 
-    /// <summary>It looks for its second argument in its first. Nothing interrupts that, and at worst it takes the product of their lengths.</summary>
+    /// <summary>
+    /// Whether the function searches its first argument for its second. The input size is then limited, because the
+    /// search cannot be interrupted and its worst-case time is the product of the two lengths.
+    /// </summary>
     public bool Searches { get; init; }
 
-    /// <summary>It returns an array, of which each item is a row.</summary>
+    /// <summary>Whether this is a set-returning function. Its body returns an array with one item per row.</summary>
     public bool ReturnsRows { get; init; }
 
-    /// <summary>Each of its rows is an array of two columns, <c>key</c> and <c>value</c>.</summary>
+    /// <summary>Whether each returned row is an array of two columns, <c>key</c> and <c>value</c>.</summary>
     public bool ReturnsPairs { get; init; }
 
     public static SqlException Refusal(string message) => new(SqlState.BadParameter, message);
 
-    /// <summary>Before a text of that length is made.</summary>
+    /// <summary>Throws if a value of this length would be too large. Call it before building the value.</summary>
     public static void RequireRoom(double length)
     {
         if (length > Database.ValueBytesMax)
             throw new SqlException(SqlState.LimitExceeded, $"a value would have more than {Database.ValueBytesMax} bytes");
     }
 
-    /// <summary>The types that the arguments have to become; null when it does not take them.</summary>
+    /// <summary>Returns the types to convert the arguments to, or null if they do not match the signature.</summary>
     public SqlType[]? Match(IReadOnlyList<SqlType> arguments)
     {
         bool isVariadic = _parameters is [.., [.., '.']];
@@ -151,7 +159,9 @@ internal sealed class Scalar
         return types;
     }
 
-    private object? Compute(in Arguments arguments) => Searches && arguments.Values is [string text, string sought, ..] && (double)text.Length * sought.Length > SearchStepsMax
+    private object? Compute(in Arguments arguments) =>
+        Searches && arguments.Values is [string text, string sought, ..]
+        && (double)text.Length * sought.Length > SearchStepsMax
         ? throw new SqlException(SqlState.LimitExceeded,
             $"{Names[0]} would take too long: the product of the lengths of its two strings exceeds {SearchStepsMax:0}")
         : _body(arguments);

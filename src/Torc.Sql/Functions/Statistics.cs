@@ -17,7 +17,7 @@ internal static class Statistics
             : Decimals.Text(OfDecimals(numbers, freedom, isRoot));
     }
 
-    /// <param name="items">In sorted order.</param>
+    /// <param name="items">The input values, already sorted.</param>
     public static object? Percentile(object?[] items, double fraction, bool isContinuous)
     {
         object[] values = [.. items.OfType<object>()];

@@ -8,7 +8,7 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>Places and lengths count code points.</summary>
+/// <summary>The string functions. Positions and lengths are counted in Unicode code points.</summary>
 internal static partial class TextFunctions
 {
     public static IEnumerable<Scalar> All =>
@@ -20,7 +20,10 @@ internal static partial class TextFunctions
         new("lower(text) text", static a => a.Text(0).ToLowerInvariant()),
         new("upper(text) text", static a => a.Text(0).ToUpperInvariant()),
         new("initcap(text) text", static a => CapitalizeWords(a.Text(0))),
-        new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1, a.Count < 3 ? int.MaxValue : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2) : throw new SqlException("22011", "negative substring length not allowed"))),
+        new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1,
+            a.Count < 3 ? int.MaxValue
+            : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2)
+            : throw new SqlException("22011", "negative substring length not allowed"))),
         new("left(text, int4) text", static a => Part(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : Letters(a.Text(0)) + a.Integer(1))),
         new("right(text, int4) text", static a => Part(a.Text(0), a.Integer(1) >= 0 ? Letters(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
         new("btrim(text, text?) text", static a => Trim(a, start: true, end: true)),
@@ -28,11 +31,16 @@ internal static partial class TextFunctions
         new("rtrim(text, text?) text", static a => Trim(a, start: false, end: true)),
         new("replace(text, text, text) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2))) { Searches = true },
         new("translate(text, text, text) text", static a => Translate(a.Text(0), a.Text(1), a.Text(2))),
-        new("strpos position(text, text) int4", static a => a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at ? Letters(a.Text(0)[..at]) + 1 : 0) { Searches = true },
+        new("strpos position(text, text) int4", static a =>
+            a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at
+                ? Letters(a.Text(0)[..at]) + 1
+                : 0) { Searches = true },
         new("starts_with ^@(text, text) bool", static a => a.Text(0).StartsWith(a.Text(1), StringComparison.Ordinal)),
         new("split_part(text, text, int4) text", static a => SplitPart(a.Text(0).Split(a.Text(1)), a.Integer(2))) { Searches = true },
         new("concat(any...) text", static a => Joined("", Enumerable.Range(0, a.Count).Select(a.Shown))) { TakesNulls = true },
-        new("concat_ws(text, any...) text", static a => a.Values[0] is string separator ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Shown)) : null) { TakesNulls = true },
+        new("concat_ws(text, any...) text", static a => a.Values[0] is string separator
+            ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Shown))
+            : null) { TakesNulls = true },
         new("lpad(text, int4, text?) text", static a => Padding(a) + Part(a.Text(0), 0, a.Integer(1))),
         new("rpad(text, int4, text?) text", static a => Part(a.Text(0), 0, a.Integer(1)) + Padding(a)),
         new("repeat(text, int4) text", static a => Repeat(a.Text(0), a.Integer(1))),
@@ -41,7 +49,7 @@ internal static partial class TextFunctions
         new("chr(int4) text", static a => a.Integer(0) > 0 && Rune.TryCreate((int)a.Integer(0), out Rune letter)
             ? letter.ToString()
             : throw Scalar.Refusal($"{a.Integer(0)} is not a valid character code")),
-#pragma warning disable CA5351 // It is what the function is asked for.
+#pragma warning disable CA5351 // SQL's md5() has to use MD5.
         new("md5(text) text", static a => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(a.Text(0))))),
 #pragma warning restore CA5351
         new("sha256(bytea) bytea", static a => SHA256.HashData((byte[])a[0])),
@@ -53,12 +61,14 @@ internal static partial class TextFunctions
         new("gen_random_uuid() uuid", static a => NewId(a.Session.Host)) { IsVolatile = true },
     ];
 
-    public static string QuoteName(string name) => PlainName().IsMatch(name) && !Tokens.IsReserved(name) ? name : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    public static string QuoteName(string name) => PlainName().IsMatch(name) && !Tokens.IsReserved(name)
+        ? name
+        : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     public static string QuoteText(string text) => (text.Contains('\\', StringComparison.Ordinal) ? "E" : "")
         + $"'{text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal)}'";
 
-    /// <summary>A UUID of version 4.</summary>
+    /// <summary>Generates a random (version 4) UUID.</summary>
     public static string NewId(ISqlHost host)
     {
         Span<byte> bytes = stackalloc byte[16];
@@ -67,7 +77,7 @@ internal static partial class TextFunctions
         return new Guid(bytes, bigEndian: true).ToString();
     }
 
-    /// <summary>Without the nulls.</summary>
+    /// <summary>Joins strings with a separator, skipping nulls.</summary>
     public static string Joined(string separator, IEnumerable<string?> texts)
     {
         string[] parts = [.. texts.OfType<string>()];
@@ -113,7 +123,9 @@ internal static partial class TextFunctions
     }
 
     private static string SplitPart(string[] parts, long place) =>
-        place == 0 ? throw Scalar.Refusal("field position must not be zero") : Math.Abs(place) > parts.Length ? "" : parts[place > 0 ? place - 1 : parts.Length + place];
+        place == 0 ? throw Scalar.Refusal("field position must not be zero")
+        : Math.Abs(place) > parts.Length ? ""
+        : parts[place > 0 ? place - 1 : parts.Length + place];
 
     private static string Replace(string text, string old, string replacement)
     {
@@ -124,7 +136,8 @@ internal static partial class TextFunctions
     private static string Translate(string text, string from, string to)
     {
         Dictionary<Rune, string> changes = [];
-        foreach ((Rune old, string replacement) in from.EnumerateRunes().Zip(to.EnumerateRunes().Select(static letter => letter.ToString()).Concat(Enumerable.Repeat("", from.Length))))
+        foreach ((Rune old, string replacement) in from.EnumerateRunes().Zip(
+            to.EnumerateRunes().Select(static letter => letter.ToString()).Concat(Enumerable.Repeat("", from.Length))))
             changes.TryAdd(old, replacement);
         return string.Concat(text.EnumerateRunes().Select(letter => changes.GetValueOrDefault(letter) ?? letter.ToString()));
     }

@@ -48,7 +48,10 @@ internal static class TimeFunctions
 
     private static double RealOf(BigDecimal number) => Numbers.Real(number.ToString());
 
-    /// <summary>Counts from PostgreSQL's epoch, so that the double is rounded in the same way.</summary>
+    /// <summary>
+    /// Converts Unix seconds to a timestamp. It computes relative to PostgreSQL's epoch (the year 2000), so that the
+    /// double is rounded as in PostgreSQL.
+    /// </summary>
     private static long OfUnixSeconds(double seconds) =>
         double.IsInfinity(seconds) ? (seconds > 0 ? long.MaxValue : long.MinValue)
         : Times.Checked((Int128)(long)Math.Round((seconds - (Times.PostgresEpoch / Times.Second)) * Times.Second)
@@ -93,7 +96,7 @@ internal static class TimeFunctions
         int rows = 0;
         for (long time = first; step.Length > 0 ? time <= last : time >= last; time = step.AddTo(time))
         {
-            NumberFunctions.RequireShortSeries(rows++); // a step such as 1 month -29 days may never arrive
+            NumberFunctions.RequireShortSeries(rows++); // a step such as 1 month -29 days may never reach the end
             a.Session.Budget.Check();
             yield return time;
         }

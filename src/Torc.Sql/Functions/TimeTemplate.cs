@@ -122,7 +122,7 @@ internal static partial class TimeTemplate
         _ => null,
     };
 
-    /// <param name="suffix">TH, th or nothing.</param>
+    /// <param name="suffix">The template's ordinal modifier: TH, th or an empty string.</param>
     private static string Ordinal(long number, string suffix)
     {
         string ending = number % 100 is >= 11 and <= 13
@@ -131,7 +131,10 @@ internal static partial class TimeTemplate
         return suffix == "th" ? ending : suffix == "TH" ? ending.ToUpperInvariant() : "";
     }
 
-    /// <summary>Any separator matches any other, and letters match only themselves.</summary>
+    /// <summary>
+    /// Skips a literal of the template in the input. Any separator matches any other separator, and other characters
+    /// must match exactly.
+    /// </summary>
     private static bool TrySkip(ref ReadOnlySpan<char> rest, string literal)
     {
         static bool IsSeparator(char letter) => letter is >= ' ' and <= '~' && !char.IsAsciiLetterOrDigit(letter);

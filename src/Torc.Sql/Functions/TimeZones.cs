@@ -26,7 +26,8 @@ internal static partial class TimeZones
         Times.IsInfinite(utc) ? utc : Times.Checked(utc + zone.At(utc));
 
     /// <summary>
-    /// A local time that occurs twice is the later one, and one that is skipped has the earlier offset.
+    /// Converts a local time to UTC. An ambiguous time (when clocks go back) means its later occurrence, and a
+    /// nonexistent time (when clocks go forward) uses the offset from before the transition.
     /// </summary>
     public static long ToUtc(ZoneOffsets zone, long local)
     {
@@ -36,7 +37,10 @@ internal static partial class TimeZones
         return Times.Checked(local - (zone.At(local - after) == after ? after : zone.At(local - Times.Day)));
     }
 
-    /// <summary>Units below a day keep the offset, so the hour that occurs twice in the fall stays two hours.</summary>
+    /// <summary>
+    /// Truncates a timestamp in a time zone. Units shorter than a day keep the original UTC offset, so the two
+    /// occurrences of the repeated hour at the end of daylight saving time remain distinct.
+    /// </summary>
     public static long Truncate(TimeUnit unit, long utc, ZoneOffsets zone)
     {
         long local = ToLocal(zone, utc), truncated = TimeFields.Truncate(unit, local);

@@ -42,7 +42,7 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
             footer.Groups["month"].Success ? SummerTime.Of(footer.Groups) : null);
     }
 
-    /// <summary>Takes and returns microseconds.</summary>
+    /// <summary>Returns the UTC offset at a point in time. Both values are in microseconds.</summary>
     public long At(long utc)
     {
         long seconds = Times.Floor(utc, Times.Second) / Times.Second;
@@ -58,7 +58,9 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Footer();
 
-    /// <summary>A local time on a weekday of a month. Week 5 is the last one.</summary>
+    /// <summary>
+    /// A yearly transition at a local time on the nth weekday of a month. Week 5 means the last week.
+    /// </summary>
     internal sealed record YearlyChange(int Month, int Week, int Weekday, int Seconds)
     {
         public long In(int year)
@@ -72,7 +74,10 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
 
     internal sealed record SummerTime(int Standard, int Summer, YearlyChange Start, YearlyChange End)
     {
-        /// <summary>POSIX counts offsets to the west. By default the clock moves by one hour at 02:00.</summary>
+        /// <summary>
+        /// Parses the rule in a POSIX TZ string, whose offsets are positive west of UTC. By default the clock moves by
+        /// one hour at 02:00.
+        /// </summary>
         public static SummerTime Of(GroupCollection fields)
         {
             string Field(string name, int place) => fields[name].Captures[place].Value;

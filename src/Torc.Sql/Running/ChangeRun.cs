@@ -1,7 +1,9 @@
-// One INSERT, UPDATE or DELETE. It works out all changes before it makes any. Within BEGIN they wait for the commit.
+// Executes one INSERT, UPDATE or DELETE. It computes all row changes before it writes any. Inside BEGIN, they are
+// buffered until the commit.
 //
-// Outside, up to a thousand rows are one unit, and the statement runs again when one of them was changed meanwhile. More rows are written a thousand at a time.
-// Then it runs again only for the rows that were changed, so each row is still changed once, and from what it held.
+// Outside BEGIN, up to 1,000 rows are written in one store transaction, and the statement is retried if another client
+// modified any of them concurrently. Larger statements write batches of 1,000 rows and retry only the conflicting rows,
+// so each row is still modified exactly once, based on its current value.
 
 using Torc.Base;
 using Torc.Search.Rows;
@@ -19,10 +21,12 @@ internal sealed class ChangeRun(SqlSession session, Change change)
 
     private readonly Table _table = session.FindTable(change.Target.Table);
 
-    /// <summary>What was written or waits for the commit: the new documents, or those that were deleted.</summary>
+    /// <summary>The rows written or buffered so far, with their new documents (the old ones for DELETE).</summary>
     private readonly List<(byte[] Key, byte[] Document)> _changed = [];
 
-    /// <summary>Rows that get another key, which are two changes that belong together.</summary>
+    /// <summary>
+    /// Whether the statement changes a primary key, which takes a delete and an insert that must commit together.
+    /// </summary>
     private bool _movesRows;
 
     private string Verb => change switch { Insert => "INSERT", Update => "UPDATE", _ => "DELETE" };
@@ -43,7 +47,10 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         {
             TableReader changed = session.NewReader(_table);
             changed.Given = _changed;
-            (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader>)? returning = change.Returning is null ? null : Queries.Shown(translation, new ChangeBinder(translation, _table, change).Returning(change.Returning, changed));
+            (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader>)? returning = change.Returning is null
+                ? null
+                : Queries.Shown(
+                    translation, new ChangeBinder(translation, _table, change).Returning(change.Returning, changed));
             Make(translate, null);
             string tag = $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}";
             IEnumerable<object?[]>? rows = returning is null ? null : session.Database.Rows(returning.Value.Sql);
@@ -56,7 +63,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         }
     }
 
-    /// <param name="onPlanned">Sees each translation when its reads are over.</param>
+    /// <param name="onPlanned">Called with each attempt's translated query after its reads finish, for EXPLAIN.</param>
     public void Make(Func<Translation> translate, Action<Translation>? onPlanned)
     {
         session.RequireWritable(Verb);
@@ -100,8 +107,8 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         }
     }
 
-    /// <summary>The changes, of which none is made.</summary>
-    /// <param name="only">The rows that it is about; null: all.</param>
+    /// <summary>Computes the row changes without writing them.</summary>
+    /// <param name="only">The rows to restrict a retry to, or null for all rows.</param>
     public List<PendingRow> Plan(Func<Translation> translate, List<PendingRow>? only, Action<Translation>? onPlanned)
     {
         using Translation translation = translate();
@@ -117,7 +124,11 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     private BoundChange Bind(ChangeBinder binder) => change switch
     {
         Insert { OnConflict.Columns: { } columns } insert when columns is not [var only] || only != _table.Key.Name =>
-            throw new SqlException(SqlState.BadReference, "there is no unique or exclusion constraint matching the ON CONFLICT specification", insert.OnConflict.At) { Hint = $"Only {_table.Key.Name} is unique." },
+            throw new SqlException(SqlState.BadReference,
+                "there is no unique or exclusion constraint matching the ON CONFLICT specification", insert.OnConflict.At)
+            {
+                Hint = $"Only {_table.Key.Name} is unique."
+            },
         Insert insert => binder.Insertion(insert),
         Update update => binder.Changing(update.Assignments, update.From, update.Where),
         _ => binder.Changing([], ((Delete)change).Using, ((Delete)change).Where),
@@ -137,7 +148,10 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             {
                 if (insert.OnConflict is null || found.IsForeign)
                     throw NewRows.Duplicate(_table, row.Key);
-                there.Add((row.Key, isRepeated ? throw new SqlException(SqlState.Cardinality, "ON CONFLICT DO UPDATE command cannot affect row a second time") : found.Bytes!));
+                there.Add((row.Key, isRepeated
+                    ? throw new SqlException(SqlState.Cardinality,
+                        "ON CONFLICT DO UPDATE command cannot affect row a second time")
+                    : found.Bytes!));
                 excluded.Add((row.Key, row.After!));
             }
         }
@@ -150,7 +164,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         return [.. rows, .. Edited(upsert)];
     }
 
-    /// <summary>A row that a join finds several times is changed once.</summary>
+    /// <summary>Computes updates or deletes. A row that a join returns several times is modified only once.</summary>
     private List<PendingRow> Edited(BoundChange bound)
     {
         List<PendingRow> rows = [], moved = [];
@@ -173,7 +187,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         return rows;
     }
 
-    /// <summary>Gives the rows that had changed, and are not written.</summary>
+    /// <summary>Writes rows in batches. Returns the rows that were skipped because of concurrent updates.</summary>
     private List<PendingRow> WriteInUnits(List<PendingRow> rows)
     {
         if (_movesRows)
@@ -204,9 +218,13 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             Hint = failure.Hint,
         };
 
-    private void Note(IEnumerable<PendingRow> rows) => _changed.AddRange(rows.Where(row => change is Delete || row.After is not null).Select(static row => (row.Key, row.After ?? row.Before!)));
+    private void Note(IEnumerable<PendingRow> rows) => _changed.AddRange(rows
+        .Where(row => change is Delete || row.After is not null)
+        .Select(static row => (row.Key, row.After ?? row.Before!)));
 
-    /// <summary>For a random while that grows, so that sessions which want one row take turns.</summary>
+    /// <summary>
+    /// Sleeps for a random time that grows with each attempt, so that conflicting sessions desynchronize.
+    /// </summary>
     private void Pause(int attempt)
     {
         Span<byte> random = stackalloc byte[1];

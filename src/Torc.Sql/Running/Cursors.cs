@@ -10,7 +10,7 @@ internal sealed class Cursors
 {
     private const int OpenMax = 100;
 
-    /// <param name="Number">How many cursors the session had declared before.</param>
+    /// <param name="Number">The number of cursors that the session declared before this one.</param>
     private sealed record Cursor(string Name, Result Rows, bool IsHeld, long Number);
 
     private readonly List<Cursor> _open = [];
@@ -18,7 +18,7 @@ internal sealed class Cursors
     /// <summary>How many cursors the session has declared so far.</summary>
     public long Declared { get; private set; }
 
-    /// <summary>Null if there is no such cursor.</summary>
+    /// <summary>Returns the columns of a cursor, or null if the cursor does not exist.</summary>
     public ResultColumn[]? ColumnsOf(string name) => Find(name)?.Rows.Columns;
 
     public Result Open(DeclareCursor declare, Func<Result> run)
@@ -74,7 +74,7 @@ internal sealed class Cursors
     /// <summary>A cursor that fails is closed, because its query would otherwise seem to have no more rows.</summary>
     private object?[]? Next(Cursor cursor)
     {
-        if (!_open.Contains(cursor)) // a suspended portal is still fetching from it
+        if (!_open.Contains(cursor)) // a suspended portal may still fetch from a closed cursor
             throw new SqlException(SqlState.NoPortal, $"cursor {SqlException.Quote(cursor.Name)} has been closed");
         try
         {

@@ -8,17 +8,24 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Running;
 
 /// <summary>
-/// A table is declared as an index, whose fields carry the declarations of the columns. Inside BEGIN, every change
-/// waits for the commit (<see cref="PendingTables"/>).
+/// Executes DDL statements. A table definition is stored as a search index (FT.CREATE) whose fields carry the column
+/// declarations. Inside BEGIN, every change is deferred until the commit (<see cref="PendingTables"/>).
 /// </summary>
 internal sealed class Definitions(SqlSession session)
 {
     private const int KeysAtOnce = 500;
 
-    /// <summary>Gives the tag.</summary>
+    /// <summary>Executes the statement and returns its command tag.</summary>
     public string Run(Statement statement)
     {
-        string tag = statement switch { CreateTable => "CREATE TABLE", AddColumn => "ALTER TABLE", CreateIndex => "CREATE INDEX", DropTables => "DROP TABLE", _ => "TRUNCATE TABLE" };
+        string tag = statement switch
+        {
+            CreateTable => "CREATE TABLE",
+            AddColumn => "ALTER TABLE",
+            CreateIndex => "CREATE INDEX",
+            DropTables => "DROP TABLE",
+            _ => "TRUNCATE TABLE"
+        };
         session.RequireWritable(tag);
         session.Paused.ReadAhead(static query => query.ReadsCatalog);
         if (statement is CreateTable create)
@@ -54,7 +61,8 @@ internal sealed class Definitions(SqlSession session)
 
     private void Create(CreateTable create)
     {
-        if (Declared(create.Table) is not null && IsPassedOver(create.MayExist, SqlState.DuplicateTable, $"relation {SqlException.Quote(create.Table.Name)} already exists", create.Table.At))
+        if (Declared(create.Table) is not null && IsPassedOver(create.MayExist, SqlState.DuplicateTable,
+            $"relation {SqlException.Quote(create.Table.Name)} already exists", create.Table.At))
             return;
         (string prefix, DocumentKind kind) = (create.Table.Name + ":", DocumentKind.Hash);
         foreach (Option option in create.Options)
@@ -71,7 +79,8 @@ internal sealed class Definitions(SqlSession session)
             };
         }
         if (create.Columns.Where(static column => column.Declaration.IsKey).Skip(1).FirstOrDefault() is { } second)
-            throw new SqlException(SqlState.BadDefinition, $"multiple primary keys for table {SqlException.Quote(create.Table.Name)} are not allowed", second.At);
+            throw new SqlException(SqlState.BadDefinition,
+                $"multiple primary keys for table {SqlException.Quote(create.Table.Name)} are not allowed", second.At);
         if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } twice)
             throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice.Name)} specified more than once", twice.At);
         string[] words = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
@@ -86,7 +95,8 @@ internal sealed class Definitions(SqlSession session)
         Table table = Declared(addition.Table) ?? throw new SqlException(SqlState.NoTable,
             $"relation {SqlException.Quote(addition.Table.Name)} has no table definition to alter", addition.Table.At);
         ColumnDefinition column = addition.Column;
-        if (table.Columns.Any(other => other.Name == column.Name) && IsPassedOver(addition.MayExist, SqlState.DuplicateColumn, $"column {SqlException.Quote(column.Name)} already exists", column.At))
+        if (table.Columns.Any(other => other.Name == column.Name) && IsPassedOver(addition.MayExist,
+            SqlState.DuplicateColumn, $"column {SqlException.Quote(column.Name)} already exists", column.At))
             return;
         if (column.Declaration is { IsKey: true } or { IsNotNull: true } or { Default: not null } || !table.IsDeclared)
             throw SqlException.NotSupported(
@@ -99,7 +109,10 @@ internal sealed class Definitions(SqlSession session)
             session.Store.Call("FT.ALTER", words.Select(Store.Word));
     }
 
-    /// <summary>A field that is a TEXT and not indexed costs no memory. The separator of a TAG is a letter that texts hardly have.</summary>
+    /// <summary>
+    /// Returns the FT.CREATE arguments for a column. An unindexed column becomes TEXT NOINDEX, which uses no memory. A
+    /// TAG field's separator is a control character that rarely occurs in text, so that values are not split.
+    /// </summary>
     private string[] FieldOf(ColumnDefinition definition, DocumentKind kind)
     {
         ColumnDeclaration declaration = definition.Declaration;
@@ -124,7 +137,9 @@ internal sealed class Definitions(SqlSession session)
     private void RequireIndexed(CreateIndex index)
     {
         Table table = session.FindTable(index.Table);
-        if (index.Columns.Select(name => table.Find(name, index.Table.At)).FirstOrDefault(column => !column.IsKey && (table.Index is null || IndexedFilters.KeptField(table.Index, column.Source) is null)) is { } bare)
+        if (index.Columns.Select(name => table.Find(name, index.Table.At)).FirstOrDefault(column =>
+            !column.IsKey && (table.Index is null || IndexedFilters.KeptField(table.Index, column.Source) is null))
+            is { } bare)
             throw SqlException.NotSupported($"adding an index on column {SqlException.Quote(bare.Name)}",
                 index.Table.At, "CREATE TABLE indexes every column of a scalar type unless it is marked NOINDEX.");
         session.Tell("00000", "these columns are already indexed");
@@ -146,7 +161,7 @@ internal sealed class Definitions(SqlSession session)
         }
         foreach (Table table in tables.Where(static table => !table.IsUncommitted))
         {
-            // The rows are deleted first, so a missing permission must not be found only afterward.
+            // Check permissions up front, so that the drop cannot be denied after the rows have been deleted.
             session.Store.RequirePermission("FT.DROPINDEX", Store.Word(table.Name));
             if (table.Key.Declaration is { IsCounted: true })
                 session.Store.RequirePermission("DEL", table.Counter);

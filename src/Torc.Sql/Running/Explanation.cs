@@ -6,7 +6,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>EXPLAIN: for each table what served, what the shards did, and how many rows were read. It does the reads; it writes only with ANALYZE.</summary>
+/// <summary>
+/// Implements EXPLAIN, which reports for each table the access path, the work pushed down to the shards, and the number
+/// of rows read. By default it performs the statement's reads, but it writes only with ANALYZE.
+/// </summary>
 internal static class Explanation
 {
     private static readonly ResultColumn[] Columns = [new("QUERY PLAN", SqlType.Text)];
@@ -23,7 +26,8 @@ internal static class Explanation
     public static Result Run(SqlSession session, Func<Translation> translate, Explain explain)
     {
         List<string> lines = [];
-        void Tell(Translation translation) => lines = [.. translation.Readers.SelectMany(use => LinesOf(use.Alias, use.Reader, use.Rows, hasRun: explain.Analyzes != false))];
+        void Tell(Translation translation) => lines = [.. translation.Readers.SelectMany(use =>
+            LinesOf(use.Alias, use.Reader, use.Rows, hasRun: explain.Analyzes != false))];
         if (explain.Statement is not Change change)
         {
             using Translation translation = translate();
@@ -39,7 +43,7 @@ internal static class Explanation
         else
         {
             int rows = new ChangeRun(session, change).Plan(translate, null, Tell).Count;
-            lines.Add($"Keys that it would change: {rows}");
+            lines.Add($"Keys that would be modified: {rows}");
         }
         lines.Add($"Time: {session.Budget.ElapsedMicros / 1_000.0:0.000} ms");
         return new Result(static _ => "EXPLAIN", Columns, lines.Select(static line => (object?[])[line]));
@@ -53,11 +57,14 @@ internal static class Explanation
             yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {WordsOf(condition)}"));
         if (reader.Sums.Count > 0)
         {
-            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Sums.Select(static sum => sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
+            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Sums.Select(static sum =>
+                sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
                 + (reader.Shown.Count == 0 ? "" : $" by {string.Join(", ", reader.Shown.Select(static column => column.Name))}");
         }
         if (reader.Limit < long.MaxValue)
-            yield return $"  First {reader.Limit} of each shard{(reader.Order.Count == 0 ? "" : " by " + string.Join(", ", reader.Order.Select(by => reader.Shown[by.Column].Name + (by.IsDescending ? " DESC" : ""))))}";
+            yield return $"  First {reader.Limit} of each shard"
+                + $"{(reader.Order.Count == 0 ? "" : " by " + string.Join(", ", reader.Order.Select(by =>
+                    reader.Shown[by.Column].Name + (by.IsDescending ? " DESC" : ""))))}";
         if (rows.IsInMemory)
             yield return "  Kept in memory for the join";
     }

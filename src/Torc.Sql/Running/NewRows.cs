@@ -6,8 +6,8 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>Makes keys and documents of the values of new rows, for INSERT and COPY.</summary>
-/// <param name="columns">Of the values.</param>
+/// <summary>Builds the keys and documents of new rows from their column values, for INSERT and COPY.</summary>
+/// <param name="columns">The target column of each value in a row.</param>
 internal sealed class NewRows(SqlSession session, Table table, TableColumn[] columns)
 {
     private const int KeysAtOnce = 500, BytesOfEntry = 200;
@@ -19,7 +19,9 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
             Hint = $"The key {SqlException.Quote(Encoding.UTF8.GetString(key))} already exists.",
         };
 
-    /// <summary>Each with what its key holds. One whose key an earlier one has finds that.</summary>
+    /// <summary>
+    /// Builds the rows, and returns each with the current value of its key and whether an earlier row has the same key.
+    /// </summary>
     public IEnumerable<(PendingRow Row, Stored Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
@@ -31,7 +33,10 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
         }
     }
 
-    /// <summary>Does not read the keys, for a caller whose write checks at once that they are free.</summary>
+    /// <summary>
+    /// Builds the rows without reading their keys from the store. The caller's write must check that the keys do not
+    /// exist.
+    /// </summary>
     public PendingRow[] MakeUnchecked(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
@@ -67,7 +72,7 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
         }
     }
 
-    /// <summary>Returns the number before the first one that was taken.</summary>
+    /// <summary>Reserves a range of serial numbers, and returns the number just before the range.</summary>
     private long TakeSerials(int count) => table.IsUncommitted
         ? session.Block.Tables.TakeSerials(table, count)
         : session.Store.Call("INCRBY", table.Counter, Store.Word($"{count}")).Integer - count;

@@ -33,7 +33,7 @@ internal sealed class PausedResults(SqlSession session)
     public bool Use(Database database) =>
         _results.Exists(paused => paused.Result.Translation is not null && paused.Result.Context!.Database == database);
 
-    /// <summary>Call this before a write or a savepoint.</summary>
+    /// <summary>Buffers the remaining rows of the affected results. Call it before a write or a savepoint.</summary>
     /// <param name="isAffected">Selects the queries that must run to their end first.</param>
     public void ReadAhead(Predicate<Translation> isAffected)
     {

@@ -9,15 +9,18 @@ using Torc.Sql.Tables;
 
 namespace Torc.Sql.Running;
 
-/// <param name="Before">The table in the store. Null: the transaction has created it.</param>
-/// <param name="After">Null: the transaction has dropped it.</param>
+/// <param name="Before">The table in the store, or null if the transaction created it.</param>
+/// <param name="After">The new definition, or null if the transaction dropped the table.</param>
 /// <param name="Alterations">The arguments of each FT.ALTER that turns the stored table into the new one.</param>
 internal sealed record TableChange(Table? Before, Table? After, ImmutableList<byte[][]> Alterations);
 
 /// <summary>The table declarations that the open transaction has changed.</summary>
 internal sealed class PendingTables(SqlSession session)
 {
-    /// <summary>Above the birth of any stored index, and low enough for an OID to fit into 31 bits.</summary>
+    /// <summary>
+    /// The first provisional index ID for uncommitted tables. It is higher than the ID of any stored index, and low
+    /// enough for the derived OID to fit into 31 bits.
+    /// </summary>
     private const long FirstBirth = 500_000_000;
 
     /// <summary>The serial numbers of created tables, by OID. Like a sequence, they ignore savepoints.</summary>

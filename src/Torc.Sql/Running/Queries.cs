@@ -5,25 +5,31 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>A query that is all of a statement.</summary>
+/// <summary>Binds and runs top-level queries, whose rows are returned to the client.</summary>
 internal static class Queries
 {
     public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Bind(Translation translation, Query query) =>
         Shown(translation, new QueryBinder(translation).Bind(query, null, mayLock: true));
 
-    /// <summary>What has no type is a text for the client, and so is a reference to the catalogue.</summary>
+    /// <summary>
+    /// Prepares a bound query for the client. Untyped columns and catalog references such as <c>regclass</c> are
+    /// converted to text.
+    /// </summary>
     public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Shown(Translation translation, BoundQuery query)
     {
-        Typed[] columns = [.. query.Columns.Select((_, place) => query.Column(place) is var column && (column.Type.IsReference || column.Type.Family == Family.Unknown) ? translation.Convert(column, SqlType.Text) : column)];
+        Typed[] columns = [.. query.Columns.Select((_, place) => query.Column(place) is var column
+            && (column.Type.IsReference || column.Type.Family == Family.Unknown)
+            ? translation.Convert(column, SqlType.Text) : column)];
         string sql = query.Columns.Any(static column => column.Value.Type.IsReference)
-            ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql), .. query.Locked.Select((_, place) => $"c{columns.Length + place}")])} FROM ({query.Sql})"
+            ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql),
+                .. query.Locked.Select((_, place) => $"c{columns.Length + place}")])} FROM ({query.Sql})"
             : query.Sql;
         ResultColumn[] shown = [.. columns.Select((column, place) =>
             new ResultColumn(query.Columns[place].Name, column.Type) { Origin = OriginOf(query, place) })];
         return (sql, shown, query.Locked);
     }
 
-    /// <summary>The result owns the translation.</summary>
+    /// <summary>Starts a query. The result takes ownership of the translation and disposes it.</summary>
     public static Result Run(SqlSession session, Translation translation, Query query, string tag)
     {
         try
@@ -42,7 +48,10 @@ internal static class Queries
         }
     }
 
-    /// <summary>Captures only the tag, so that a finished result does not keep its tables in memory.</summary>
+    /// <summary>
+    /// Returns a command tag formatter. Its closure captures only the tag, so that a finished result does not keep its
+    /// tables in memory.
+    /// </summary>
     private static Func<long, string> TagOf(string tag) => count => $"{tag} {count}";
 
     private static (long Table, int Column) OriginOf(BoundQuery query, int place) =>
@@ -51,7 +60,10 @@ internal static class Queries
             ? (table.Oid, 1 + table.Shown.TakeWhile(other => other != column).Count())
             : default;
 
-    /// <summary>FOR UPDATE takes no lock: the commit fails if such a row has changed.</summary>
+    /// <summary>
+    /// Implements FOR UPDATE without locks: each returned row is added to the transaction, whose commit fails if
+    /// another client has modified the row.
+    /// </summary>
     private static IEnumerable<object?[]> Watched(
         SqlSession session, IEnumerable<object?[]> rows, IReadOnlyList<TableReader> locked)
     {

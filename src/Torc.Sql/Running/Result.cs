@@ -7,21 +7,24 @@ namespace Torc.Sql.Running;
 
 internal sealed record ResultColumn(string Name, SqlType Type)
 {
-    /// <summary>Its table and position in the catalog, by which drivers update results; else zero.</summary>
+    /// <summary>
+    /// The OID of the source table and the column's position in it, or zeros if there is none. Drivers use them for
+    /// updatable result sets.
+    /// </summary>
     public (long Table, int Column) Origin { get; init; }
 }
 
 internal sealed record Notice(string Severity, string Code, string Message);
 
-/// <summary>What a statement gave. The rows of a query are made as they are read.</summary>
-/// <param name="tag">PostgreSQL's words for what was done, of the number of rows that were read.</param>
+/// <summary>The result of a statement. The rows of a query are produced lazily, as they are read.</summary>
+/// <param name="tag">Builds the command tag, such as "SELECT 5", from the number of rows read.</param>
 internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = null, IEnumerable<object?[]>? rows = null) : IDisposable
 {
     private const int BytesOfRow = 48, BytesOfValue = 32;
 
     private readonly Queue<object?[]> _readAhead = [];
     private IEnumerator<object?[]>? _rows = rows?.GetEnumerator();
-    private ExceptionDispatchInfo? _failure; // is thrown after the rows that were read ahead
+    private ExceptionDispatchInfo? _failure; // thrown after the buffered rows have been returned
     private long _readAheadBytes;
     private long _count;
 
@@ -31,7 +34,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
 
     public Copy? Copy { get; set; }
 
-    /// <summary>Takes the rows of COPY FROM.</summary>
+    /// <summary>The loader that receives the rows of a COPY FROM.</summary>
     public RowLoad? Load { get; init; }
 
     internal Action? OnResume { get; set; }
@@ -48,7 +51,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
 
     public static Result Done(string tag) => new(_ => tag);
 
-    /// <summary>Null at the end.</summary>
+    /// <summary>Returns the next row, or null if there are no more rows.</summary>
     public object?[]? Read()
     {
         if (_readAhead.TryDequeue(out object?[]? row))
@@ -88,7 +91,10 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
         _failure = ExceptionDispatchInfo.Capture(reason);
     }
 
-    /// <summary>After a wait for the client, in which other statements may have run. Its time begins anew.</summary>
+    /// <summary>
+    /// Restores the statement's context and restarts its timeout. Call it after waiting for the client, because other
+    /// statements may have run during the wait.
+    /// </summary>
     public void Resume() => OnResume?.Invoke();
 
     public void Dispose()

@@ -5,7 +5,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>COPY FROM. Rows are written as they come, a unit at a time, so a file may be larger than memory. The time limit is for each unit.</summary>
+/// <summary>
+/// Loads the rows of a COPY FROM. Rows are written in batches as they arrive, so a file may be larger than memory. The
+/// statement timeout applies to each batch separately.
+/// </summary>
 internal sealed class RowLoad
 {
     private const long UnitBytesMax = 16 << 20;
@@ -37,14 +40,14 @@ internal sealed class RowLoad
         _bytes += fields.Sum(static field => field?.Length ?? 0);
     }
 
-    /// <summary>Gives the tag.</summary>
+    /// <summary>Writes the last batch and returns the command tag.</summary>
     public string Finish()
     {
         Write();
         return $"COPY {_written}";
     }
 
-    /// <summary>The same error, which also says what stays.</summary>
+    /// <summary>Adds the number of rows that are already committed, if any, to an error message.</summary>
     public SqlException Told(SqlException failure) => _written > 0 && !_session.Block.IsOpen ? ChangeRun.Partly(failure, _written) : failure;
 
     private void Write()
@@ -52,7 +55,10 @@ internal sealed class RowLoad
         _session.Budget.Resume();
         _session.Budget.Release();
         IEnumerable<object?[]> rows = _defaults.Columns.Length == 0 || _rows.Count == 0 ? _rows
-            : _rows.Zip(_session.Database.Rows($"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"), static (given, rest) => (object?[])[.. given, .. rest]);
+            : _rows.Zip(
+                _session.Database.Rows(
+                    $"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"),
+                static (given, rest) => (object?[])[.. given, .. rest]);
         var newRows = new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]);
         PendingRow[] made = !_session.Block.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(made =>
             made.Found.Is(null) && !made.IsRepeated ? made.Row : throw NewRows.Duplicate(_table, made.Row.Key))];

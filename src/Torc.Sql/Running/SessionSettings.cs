@@ -2,13 +2,19 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>What SET and SHOW know. A setting whose other values would change answers takes only the one that holds here.</summary>
+/// <summary>
+/// The configuration parameters of SET and SHOW. If other values of a parameter would change query results, only the
+/// value that Torc implements is accepted.
+/// </summary>
 internal sealed class SessionSettings(string user)
 {
     private const int OwnMax = 100, ValueLengthMax = 10_000;
 
-    /// <param name="IsReported">A client is told when it changes.</param>
-    /// <param name="Takes">Null: any value, which changes nothing or is looked at where it counts.</param>
+    /// <param name="IsReported">Whether the client receives a ParameterStatus message when the value changes.</param>
+    /// <param name="Takes">
+    /// The values that SET accepts for a fixed parameter. If null, any value is stored, and is either ignored or read
+    /// by the code that implements the parameter.
+    /// </param>
     private sealed record Known(string Name, string Default, bool IsReported = false, string[]? Takes = null);
 
     private static readonly Known[] All =
@@ -39,25 +45,30 @@ internal sealed class SessionSettings(string user)
 
     public IEnumerable<(string Name, string Value)> Reported => All.Where(static known => known.IsReported).Select(known => (known.Name, Find(known.Name)!));
 
-    /// <summary>0: no limit of its own.</summary>
+    /// <summary>The session's statement timeout, or 0 if only the server's limit applies.</summary>
     public long TimeoutMs => MillisecondsOf(Find("statement_timeout")!);
 
     public bool IsReadOnly => TextForm.Truth(Find("default_transaction_read_only")!) == true;
 
     public static string NameOf(string name) => KnownOf(name)?.Name ?? name;
 
-    public static SqlException Unknown(string name, int at = -1) => new(SqlState.NoObject, $"unrecognized configuration parameter {SqlException.Quote(name)}", at);
+    public static SqlException Unknown(string name, int at = -1) =>
+        new(SqlState.NoObject, $"unrecognized configuration parameter {SqlException.Quote(name)}", at);
 
-    public string? Find(string name) => _local.GetValueOrDefault(name) ?? _set.GetValueOrDefault(name) ?? _start.GetValueOrDefault(name) ?? KnownOf(name)?.Default;
+    public string? Find(string name) => _local.GetValueOrDefault(name) ?? _set.GetValueOrDefault(name)
+        ?? _start.GetValueOrDefault(name) ?? KnownOf(name)?.Default;
 
-    /// <summary>Of the message that begins a connection. Drivers send their machine's time zone there, and are told what holds.</summary>
+    /// <summary>
+    /// Applies a parameter from the startup message. Fixed parameters are ignored instead of rejected, because drivers
+    /// send their local time zone there. The server then reports the value that is in effect.
+    /// </summary>
     public void Start(string name, string value)
     {
         if (KnownOf(name) is { Takes: null } && !name.StartsWith("torc.", StringComparison.OrdinalIgnoreCase))
             _start[name] = Checked(name, value);
     }
 
-    /// <param name="value">Null: as it was at the start.</param>
+    /// <param name="value">The new value, or null to restore the value from the start of the session.</param>
     public void Set(string name, string? value, bool isLocal)
     {
         Known? known = KnownOf(name);
@@ -66,7 +77,11 @@ internal sealed class SessionSettings(string user)
         if (value is not null && known?.Takes is { } takes)
         {
             if (!takes.Contains(value, StringComparer.OrdinalIgnoreCase))
-                throw new SqlException(takes.Length == 0 ? "55P02" : SqlState.NotSupported, $"parameter {SqlException.Quote(known.Name)} is always {Find(name)} here") { Hint = known.Name == "TimeZone" ? "Use AT TIME ZONE." : null };
+                throw new SqlException(takes.Length == 0 ? "55P02" : SqlState.NotSupported,
+                    $"parameter {SqlException.Quote(known.Name)} is always {Find(name)} here")
+                {
+                    Hint = known.Name == "TimeZone" ? "Use AT TIME ZONE." : null
+                };
             return;
         }
         string? kept = value is null ? null : Checked(name, value);

@@ -9,12 +9,15 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>What one client has of SQL, whichever door it came by. One thread at a time uses it.</summary>
+/// <summary>
+/// One client's SQL session, for either the PostgreSQL protocol or the TORC.SQL command. Only one thread may use it at
+/// a time.
+/// </summary>
 internal sealed class SqlSession : IBindingSession, IDisposable
 {
     private readonly SessionSettings _settings;
     private readonly Schema _schema;
-    private readonly List<Database> _worn = []; // connections that only paused results still use
+    private readonly List<Database> _worn = []; // SQLite connections that only paused results still use
     private Database? _database;
     private bool _isChanging;
 
@@ -56,7 +59,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public IEnumerable<(string Name, string Value)> Reported => _settings.Reported;
 
-    /// <summary>As ReadyForQuery tells it: idle, in a transaction, or in one that has failed.</summary>
+    /// <summary>The ReadyForQuery status: I (idle), T (in a transaction) or E (in a failed transaction).</summary>
     public char Status => Block.Status;
 
     public Queue<Notice> Notices { get; } = [];
@@ -64,12 +67,12 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// <summary>Prepared statements by name.</summary>
     public Dictionary<string, Prepared> Statements { get; } = [];
 
-    /// <summary>Of the statement that runs. Any thread may look.</summary>
+    /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => Budget.RowsRead;
 
     public void Start(string name, string value) => _settings.Start(name, value);
 
-    /// <param name="given">Types of parameters; the others come from where they stand.</param>
+    /// <param name="given">The parameter types that the client specified. The others are inferred from context.</param>
     public Prepared Prepare(Statement? statement, SqlType?[] given)
     {
         Begin(statement);
@@ -93,7 +96,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         if (parameters.SequenceEqual(given) && !parameters.Contains(null))
             return new Prepared(statement, [.. parameters.OfType<SqlType>()], columns);
 
-        // A parameter may have been used before the place that gave it its type.
+        // Describe the statement again, because a parameter may be used before the expression that determines its type.
         parameters = [.. parameters.Select(static type => type ?? SqlType.Text)];
         return new Prepared(statement, [.. parameters.OfType<SqlType>()], Describe());
     }
@@ -103,7 +106,8 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     public Result Execute(Prepared prepared, object?[] values)
     {
         Result result = Execute(prepared.Statement, prepared.Parameters, values);
-        if (result.Copy is not null || (result.Columns ?? []).Select(static column => column.Type.Oid).SequenceEqual((prepared.Columns ?? []).Select(static column => column.Type.Oid)))
+        if (result.Copy is not null || (result.Columns ?? []).Select(static column => column.Type.Oid)
+            .SequenceEqual((prepared.Columns ?? []).Select(static column => column.Type.Oid)))
             return result;
         result.Dispose();
         throw new SqlException(SqlState.NotSupported, "cached plan must not change result type")
@@ -112,7 +116,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         };
     }
 
-    /// <summary>For whatever a statement ended with. A transaction has failed then.</summary>
+    /// <summary>Marks the open transaction, if any, as failed, and converts the exception to an SQL error.</summary>
     public SqlException Fail(Exception error)
     {
         Block.Fail();
@@ -132,12 +136,14 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         };
     }
 
-    /// <summary>One that is to be changed.</summary>
+    /// <summary>Finds the target table of a write. Time series are read-only.</summary>
     public Table FindTable(TableName name) => FindSource(name) is { Series: SeriesScope.None } table ? table
         : throw SqlException.NotSupported("modifying a time series (use TS.ADD and TS.DEL)");
 
     public Table FindSource(TableName name) => (name.Schema is null or "public" ? FindPublic(name.Name) : null)
-        ?? throw new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name.Schema is null ? name.Name : $"{name.Schema}.{name.Name}")} does not exist", name.At)
+        ?? throw new SqlException(SqlState.NoTable,
+            $"relation {SqlException.Quote(name.Schema is null ? name.Name : $"{name.Schema}.{name.Name}")} "
+            + "does not exist", name.At)
         {
             Hint = "A table name refers to a CREATE TABLE table, an FT.CREATE index, or a prefix of existing keys: "
                 + "both user and \"user:\" select the keys user:*.",
@@ -161,7 +167,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public void Tell(string code, string message, string severity = "NOTICE") => Notices.Enqueue(new Notice(severity, code, message));
 
-    /// <summary>Before a statement that writes.</summary>
+    /// <summary>Throws if the transaction is read-only. Call it before a statement that writes.</summary>
     public void RequireWritable(string what)
     {
         if (Block.IsReadOnly ?? _settings.IsReadOnly)
@@ -178,7 +184,10 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     private Table? FindPublic(string name) =>
         Block.Tables.TryFind(name, out Table? changed) ? changed : _schema.Find(name, Budget);
 
-    /// <summary>The store can only take back both levels, so the other one is set again.</summary>
+    /// <summary>
+    /// Sets the read or write consistency level, or resets it if the level is null. The store can only reset both
+    /// levels together, so the other level is set again afterward.
+    /// </summary>
     private void SetLevel(string side, string? level)
     {
         if (level is null)
@@ -205,7 +214,10 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         Context = new StatementContext(new Budget(Host, timeoutMs), Block.BeganMicros ?? Host.WallMicros);
     }
 
-    /// <summary>SQLite cannot forget the names that statements register, so its connection is replaced.</summary>
+    /// <summary>
+    /// Replaces the SQLite connection once it has too many registered functions and tables, which are never
+    /// unregistered. An old connection is closed when no paused result uses it.
+    /// </summary>
     private void RecycleDatabases()
     {
         if (_database is { IsWorn: true })
@@ -278,12 +290,15 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             return set.Tag;
         }
         if (statement is Deallocate { Name: { } prepared })
-            return Statements.Remove(prepared) ? "DEALLOCATE" : throw new SqlException(SqlState.NoStatement, $"prepared statement {SqlException.Quote(prepared)} does not exist");
+            return Statements.Remove(prepared) ? "DEALLOCATE"
+                : throw new SqlException(SqlState.NoStatement,
+                $"prepared statement {SqlException.Quote(prepared)} does not exist");
         if (statement is not SetSetting)
             Statements.Clear();
         if (statement is Deallocate)
             return "DEALLOCATE ALL";
-        foreach ((string level, _) in Settings.Where(static setting => setting.Name.StartsWith("torc.", StringComparison.Ordinal) && setting.Value.Length > 0).ToList())
+        foreach ((string level, _) in Settings.Where(static setting =>
+            setting.Name.StartsWith("torc.", StringComparison.Ordinal) && setting.Value.Length > 0).ToList())
             Set(level, null, isLocal: false);
         _settings.Reset();
         if (statement is DiscardAll)
@@ -293,8 +308,10 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     private Result Show(ShowSetting show) => show.Name switch
     {
-        "all" => new Result(static _ => "SHOW", [new("name", SqlType.Text), new("setting", SqlType.Text)], Settings.Select(static setting => (object?[])[setting.Name, setting.Value])),
+        "all" => new Result(static _ => "SHOW", [new("name", SqlType.Text), new("setting", SqlType.Text)],
+            Settings.Select(static setting => (object?[])[setting.Name, setting.Value])),
         "transaction_read_only" => new Result(static _ => "SHOW", [new(show.Name, SqlType.Text)], [[Block.IsReadOnly ?? _settings.IsReadOnly ? "on" : "off"]]),
-        _ => new Result(static _ => "SHOW", [new(SessionSettings.NameOf(show.Name), SqlType.Text)], [[FindSetting(show.Name) ?? throw SessionSettings.Unknown(show.Name, show.At)]]),
+        _ => new Result(static _ => "SHOW", [new(SessionSettings.NameOf(show.Name), SqlType.Text)],
+            [[FindSetting(show.Name) ?? throw SessionSettings.Unknown(show.Name, show.At)]]),
     };
 }

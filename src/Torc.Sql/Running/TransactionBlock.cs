@@ -4,7 +4,7 @@ using Torc.Sql.Tables;
 
 namespace Torc.Sql.Running;
 
-/// <summary>BEGIN to COMMIT, and the savepoints between them.</summary>
+/// <summary>The state of a session's explicit transaction, from BEGIN to COMMIT, including its savepoints.</summary>
 internal sealed class TransactionBlock(SqlSession session)
 {
     private const int SavepointsMax = 1_000;
@@ -17,12 +17,12 @@ internal sealed class TransactionBlock(SqlSession session)
     private long _pausedAtBegin;
     private bool _hasFailed;
 
-    /// <summary>Null outside of one.</summary>
+    /// <summary>The start time of the transaction, or null if no transaction is open.</summary>
     public long? BeganMicros { get; private set; }
 
     public bool IsOpen => BeganMicros is not null;
 
-    /// <summary>Null: as the session's setting says.</summary>
+    /// <summary>The transaction's access mode, or null to use default_transaction_read_only.</summary>
     public bool? IsReadOnly { get; private set; }
 
     public char Status => !IsOpen ? 'I' : _hasFailed ? 'E' : 'T';
@@ -31,7 +31,7 @@ internal sealed class TransactionBlock(SqlSession session)
 
     public void Fail() => _hasFailed = IsOpen;
 
-    /// <summary>Keeps rows for the commit.</summary>
+    /// <summary>Buffers row changes until the commit.</summary>
     public void Add(IEnumerable<PendingRow> rows)
     {
         foreach (PendingRow row in rows)
@@ -44,11 +44,17 @@ internal sealed class TransactionBlock(SqlSession session)
                     Hint = "Commit more often, or run the statement outside of BEGIN.",
                 };
         }
-        if (session.Pending.Rows.Sum(static row => (long)row.Key.Length + (row.Before?.Length ?? 0) + (row.After?.Length ?? 0)) > session.Host.Limits.MemoryBytesMax)
-            throw new SqlException(SqlState.OutOfMemory, $"the transaction holds more than {session.Host.Limits.MemoryBytesMax} bytes of rows (sql-memory-max)") { Hint = "Commit more often." };
+        if (session.Pending.Rows.Sum(static row =>
+            (long)row.Key.Length + (row.Before?.Length ?? 0) + (row.After?.Length ?? 0))
+            > session.Host.Limits.MemoryBytesMax)
+            throw new SqlException(SqlState.OutOfMemory,
+                $"the transaction holds more than {session.Host.Limits.MemoryBytesMax} bytes of rows (sql-memory-max)")
+            {
+                Hint = "Commit more often."
+            };
     }
 
-    /// <summary>Gives the tag.</summary>
+    /// <summary>Executes a transaction control statement and returns its command tag.</summary>
     public string Run(Control control)
     {
         if (control.Step is TransactionStep.Commit or TransactionStep.Rollback)

@@ -9,8 +9,8 @@ namespace Torc.Sql.Sqlite;
 internal sealed unsafe class Collations : IDisposable
 {
     /// <summary>
-    /// The order of numerics, in which 1.1 and 1.10 are an error instead of being equal, because they may be two
-    /// versions. 10 and 10.0 are equal, both as amounts and as versions.
+    /// The numeric collation for columns whose type was guessed from text. Comparing 1.1 with 1.10 is an error, because
+    /// they may be different version numbers. 10 and 10.0 are equal, both as amounts and as version numbers.
     /// </summary>
     public const string BySpelling = "by_spelling";
 
@@ -61,7 +61,8 @@ internal sealed unsafe class Collations : IDisposable
     }
 
     /// <summary>
-    /// A collation cannot fail. After an error all values are equal, and the step throws when it returns.
+    /// SQLite gives a collation no way to report an error. After an error, this callback treats all values as equal,
+    /// and the exception is rethrown when sqlite3_step returns.
     /// </summary>
     [UnmanagedCallersOnly]
     private static int OnCompare(nint state, int leftLength, byte* left, int rightLength, byte* right)

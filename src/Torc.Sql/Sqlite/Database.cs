@@ -1,6 +1,8 @@
-// One connection of SQLite, which executes what the binder wrote. It stores nothing: its tables are virtual, and its sorts stay in memory, so no value reaches a disk in clear.
+// A SQLite connection, which executes the SQL that the binder generates. It stores nothing: its tables are virtual and
+// its sorts stay in memory, so no value is written to disk in plaintext.
 //
-// No exception may cross SQLite's frames. A callback keeps it here, fails, and the step that was running throws it.
+// Exceptions must not unwind through SQLite's native stack frames. A callback saves its exception here and returns an
+// error code, and the exception is rethrown when sqlite3_step returns.
 
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
@@ -10,13 +12,13 @@ namespace Torc.Sql.Sqlite;
 
 public static class SqliteMemory
 {
-    /// <summary>SQLite counts the memory of all its connections together.</summary>
+    /// <summary>Sets SQLite's heap limit, which applies to all connections together.</summary>
     public static void Limit(long bytes) => Native.sqlite3_hard_heap_limit64(bytes);
 }
 
 internal sealed unsafe class Database : IDisposable
 {
-    /// <summary>Of one text or array.</summary>
+    /// <summary>The maximum size of one string or array.</summary>
     public const int ValueBytesMax = 64 << 20;
 
     private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, LimitOfLength = 0;
@@ -31,7 +33,7 @@ internal sealed unsafe class Database : IDisposable
     private GCHandle _self;
     private Exception? _failure;
 
-    /// <param name="check">Is called often while a statement runs, and throws to end it.</param>
+    /// <param name="check">Called frequently while a statement runs. It throws to abort the statement.</param>
     public Database(Action check)
     {
         (_check, _self) = (check, GCHandle.Alloc(this));
@@ -58,10 +60,12 @@ internal sealed unsafe class Database : IDisposable
 
     public nint Handle { get; private set; }
 
-    /// <summary>It has gathered so many names that new statements should use a new connection.</summary>
+    /// <summary>
+    /// Whether too many functions and tables are registered, so new statements need a new connection.
+    /// </summary>
     public bool IsWorn => _functions.Count + _tables.Count > NamesMax;
 
-    /// <summary>A callback of the running step has failed.</summary>
+    /// <summary>Whether a callback has failed during the current sqlite3_step call.</summary>
     public bool HasFailed => _failure is not null;
 
     public static SqlException OutOfMemory() => new(SqlState.OutOfMemory,
@@ -70,7 +74,7 @@ internal sealed unsafe class Database : IDisposable
         Hint = "Narrow the query with WHERE, or select fewer columns.",
     };
 
-    /// <summary>Makes the call of a function fail.</summary>
+    /// <summary>Reports an exception as the error result of an SQL function call.</summary>
     public static void Fail(nint context, Exception failure)
     {
         var database = (Database)GCHandle.FromIntPtr(Native.sqlite3_user_data(context)).Target!;
@@ -80,8 +84,11 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>Throws if the statement was canceled or has run out of time.</summary>
     public void CheckLimits() => _check();
 
-    /// <summary>The SQL that calls a function of ours.</summary>
-    /// <param name="key">The same for the same function: equal expressions have to have equal SQL.</param>
+    /// <summary>
+    /// Registers a .NET function and returns the SQL that calls it. The call goes through one of two dispatch
+    /// functions: <c>changing</c> if the function is volatile, and <c>steady</c> if it is deterministic.
+    /// </summary>
+    /// <param name="key">Identifies the function, so that equal expressions produce identical SQL.</param>
     public string Call(string key, Func<object?[], object?> body, bool isVolatile, IEnumerable<string> arguments)
     {
         if (_functionsByKey.TryAdd(key, _functions.Count))
@@ -89,7 +96,10 @@ internal sealed unsafe class Database : IDisposable
         return $"{(isVolatile ? "changing" : "steady")}({string.Join(", ", arguments.Prepend($"{_functionsByKey[key]}"))})";
     }
 
-    /// <summary>A table with the columns c0, c1, … that shows these rows until it is given back by <see cref="VirtualTable.Rows"/>.</summary>
+    /// <summary>
+    /// Returns a pooled virtual table that exposes the rows as columns c0, c1, and so on. Set
+    /// <see cref="VirtualTable.Rows"/> to null to return the table to the pool.
+    /// </summary>
     /// <param name="decimalColumns">The columns whose cells are decimals, which SQLite sees as text.</param>
     public VirtualTable Lend(IRowTable rows, int[] decimalColumns)
     {
@@ -116,7 +126,7 @@ internal sealed unsafe class Database : IDisposable
         }
     }
 
-    /// <summary>For a callback that caught something; gives the code that it returns.</summary>
+    /// <summary>Saves an exception that a callback caught, and returns the error code to pass to SQLite.</summary>
     public int Fail(Exception failure)
     {
         _failure ??= failure;
@@ -136,7 +146,10 @@ internal sealed unsafe class Database : IDisposable
             Native.NoMemory => OutOfMemory(),
             Native.TooBig => new SqlException(SqlState.LimitExceeded, $"a value has more than {ValueBytesMax} bytes"),
             _ when message == "integer overflow" => Numbers.OutOfRange(SqlType.Int8),
-            _ when message.Contains("too many", StringComparison.Ordinal) || message.Contains("too large", StringComparison.Ordinal) || message.Contains("at most", StringComparison.Ordinal) => new SqlException(SqlState.TooComplex, message),
+            _ when message.Contains("too many", StringComparison.Ordinal)
+                || message.Contains("too large", StringComparison.Ordinal)
+                || message.Contains("at most", StringComparison.Ordinal) =>
+                new SqlException(SqlState.TooComplex, message),
             _ => new SqlException(SqlState.NotSupported,
                 $"the query engine (SQLite) cannot run this statement: {message}"),
         };
@@ -191,7 +204,10 @@ internal sealed unsafe class Database : IDisposable
         }
     }
 
-    /// <summary>One call on such a value can take a second, as the logarithm of a numeric does.</summary>
+    /// <summary>
+    /// Whether a value is long enough to warrant a timeout check. A single call on such a value, for example the
+    /// logarithm of a numeric, can take a second.
+    /// </summary>
     private static bool IsLong(object? value) => value is string { Length: > UncheckedCharsMax };
 
     private nint Prepare(string sql)

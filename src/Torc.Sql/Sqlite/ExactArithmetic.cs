@@ -16,10 +16,14 @@ internal static unsafe class ExactArithmetic
     /// <summary>Takes an integer and a size in bytes, and returns the integer if it fits.</summary>
     public const string Fits = "fits";
 
-    /// <summary>Aggregate and window functions. The first also takes integers.</summary>
+    /// <summary>
+    /// The names of the sums, for both aggregates and windows. The numeric sum also accepts integers.
+    /// </summary>
     public const string SumOfNumerics = "sum_numerics", SumOfIntervals = "sum_intervals";
 
-    /// <summary>Aggregates of floating-point numbers, and the window functions that keep their terms.</summary>
+    /// <summary>
+    /// The names of the floating-point sums, and the suffix of their window variants, which store the frame's values.
+    /// </summary>
     public const string SumOfDoubles = "sum_doubles", SumOfSingles = "sum_singles", InFrame = "_in_frame";
 
     /// <param name="self">The handle of the database, which the callbacks get as their user data.</param>
@@ -38,7 +42,9 @@ internal static unsafe class ExactArithmetic
         Add(SumOfSingles + InFrame, &OnAddSingleInFrame);
     }
 
-    /// <summary>SQLite continues with a double when 64 bits overflow.</summary>
+    /// <summary>
+    /// Checks an integer's range. A double is out of range, as SQLite uses one after a 64-bit overflow.
+    /// </summary>
     [UnmanagedCallersOnly]
     private static void OnFits(nint context, int count, nint* values)
     {

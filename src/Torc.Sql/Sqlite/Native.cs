@@ -2,14 +2,17 @@ using System.Runtime.InteropServices;
 
 namespace Torc.Sql.Sqlite;
 
-/// <summary>What is used of SQLite's interface for C (sqlite.org/c3ref), under its own names. Calls that never call back skip the runtime's transition.</summary>
+/// <summary>
+/// The subset of SQLite's C API (sqlite.org/c3ref) that Torc uses, under the original names. Short calls that never
+/// call back into managed code skip the GC transition.
+/// </summary>
 internal static unsafe partial class Native
 {
     public const int Ok = 0, Error = 1, NoMemory = 7, TooBig = 18, Row = 100, Done = 101;
     public const int Integer = 1, Float = 2, Text = 3, Blob = 4;
     public const int Utf8 = 1, Deterministic = 0x800;
 
-    /// <summary>SQLite is to copy what it is given.</summary>
+    /// <summary>SQLITE_TRANSIENT, which makes SQLite copy the buffer that is passed to it.</summary>
     public const nint Transient = -1;
 
     private const string Library = "e_sqlite3";
@@ -33,7 +36,9 @@ internal static unsafe partial class Native
     public static partial void sqlite3_progress_handler(nint database, int steps, delegate* unmanaged<nint, int> handler, nint state);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int sqlite3_create_function(nint database, string name, int arguments, int flags, nint state, delegate* unmanaged<nint, int, nint*, void> function, nint step, nint final);
+    public static partial int sqlite3_create_function(
+        nint database, string name, int arguments, int flags, nint state,
+        delegate* unmanaged<nint, int, nint*, void> function, nint step, nint final);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int sqlite3_create_window_function(

@@ -3,10 +3,10 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Sqlite;
 
-/// <summary>Values on their way from and to SQLite.</summary>
+/// <summary>Converts between SQLite's values, cells (typed column values) and .NET objects.</summary>
 internal static unsafe class NativeValues
 {
-    /// <summary>Valid until SQLite goes on.</summary>
+    /// <summary>Wraps a value without copying it. The cell is valid only until control returns to SQLite.</summary>
     public static Cell CellOf(nint value) => Native.sqlite3_value_type(value) switch
     {
         Native.Integer => Cell.Of(Native.sqlite3_value_int64(value)),
@@ -18,7 +18,7 @@ internal static unsafe class NativeValues
 
     public static object? ObjectOf(nint value) => ObjectOf(CellOf(value));
 
-    /// <summary>Bytes of a text that are not UTF-8 become U+FFFD.</summary>
+    /// <summary>Copies a cell into an object. Invalid UTF-8 in text is replaced with U+FFFD.</summary>
     public static object? ObjectOf(Cell cell) => cell.Kind switch
     {
         CellKind.Integer => cell.Integer,
@@ -30,7 +30,7 @@ internal static unsafe class NativeValues
 
     public static void Answer(nint context, in Cell cell)
     {
-        byte nothing = 0; // a pointer to no bytes would be a null
+        byte nothing = 0; // SQLite would treat a null pointer as NULL instead of an empty value
         fixed (byte* bytes = cell.Bytes)
         {
             if (cell.Kind == CellKind.Integer)

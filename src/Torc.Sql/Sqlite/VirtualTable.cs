@@ -4,23 +4,27 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Sqlite;
 
-/// <summary>Rows as SQLite reads them: all, or those that have given values in some columns, as a join asks.</summary>
+/// <summary>
+/// The rows behind a virtual table. SQLite reads either all rows or, for a join, the rows with given values in some
+/// columns. A row is a sequence of cells, which are encoded column values.
+/// </summary>
 internal interface IRowTable
 {
-    /// <summary>Cells of a row; at least one.</summary>
+    /// <summary>The number of cells in a row, which is at least one.</summary>
     int Width { get; }
 
-    /// <summary>Of one read. The cost is in rows that come from a scan.</summary>
+    /// <summary>Estimates one lookup by these columns. The unit of cost is one scanned row.</summary>
     (double Cost, double Rows) Estimate(int[] columns);
 
-    /// <summary>Pieces of whole rows.</summary>
-    /// <param name="values">An encoded cell for each of the columns. None is null.</param>
+    /// <summary>Returns the matching rows in buffers, each of which contains only complete rows.</summary>
+    /// <param name="values">The value to match in each of the columns, as an encoded cell that is never null.</param>
     IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values);
 }
 
 /// <summary>
-/// An eponymous virtual table of SQLite (sqlite.org/vtab.html), which shows the rows that it was lent for. Its rows have no ids. SQLite wants those to join the two sides of an OR,
-/// and for the right side of a RIGHT JOIN; the binder writes neither.
+/// An eponymous SQLite virtual table (sqlite.org/vtab.html) that exposes the rows currently assigned to it. It has no
+/// row IDs. SQLite needs them only to combine the two sides of an OR and for the right side of a RIGHT JOIN, and the
+/// binder generates neither.
 /// </summary>
 internal sealed unsafe class VirtualTable : IDisposable
 {
@@ -45,7 +49,7 @@ internal sealed unsafe class VirtualTable : IDisposable
 
     public int[] DecimalColumns { get; set; } = [];
 
-    /// <summary>Null: it is free.</summary>
+    /// <summary>The rows that the table exposes, or null if the table is available for reuse.</summary>
     public IRowTable? Rows
     {
         get;
@@ -56,10 +60,13 @@ internal sealed unsafe class VirtualTable : IDisposable
         }
     }
 
-    /// <summary>After its database was closed.</summary>
+    /// <summary>Frees the handle. Call it only after the database has been closed.</summary>
     public void Dispose() => _self.Free();
 
-    /// <summary>sqlite3_module: a version, then its functions. Without xCreate the table is there under the module's name.</summary>
+    /// <summary>
+    /// Builds a sqlite3_module: a version number followed by function pointers. Omitting xCreate makes the table
+    /// available under the module's name.
+    /// </summary>
     private static nint* MakeModule()
     {
         nint* module = (nint*)NativeMemory.AllocZeroed(ModuleSlots, (nuint)sizeof(nint));
@@ -84,7 +91,8 @@ internal sealed unsafe class VirtualTable : IDisposable
     private static int OnConnect(nint database, nint state, int count, nint arguments, NativeTable** table, nint error)
     {
         int width = ((VirtualTable)GCHandle.FromIntPtr(state).Target!).Width;
-        int code = Native.sqlite3_declare_vtab(database, $"CREATE TABLE x({string.Join(", ", Enumerable.Range(0, width).Select(static column => $"c{column}"))})");
+        int code = Native.sqlite3_declare_vtab(database,
+            $"CREATE TABLE x({string.Join(", ", Enumerable.Range(0, width).Select(static column => $"c{column}"))})");
         if (code != Native.Ok)
             return code;
         *table = (NativeTable*)NativeMemory.AllocZeroed((nuint)sizeof(NativeTable));
@@ -112,7 +120,7 @@ internal sealed unsafe class VirtualTable : IDisposable
                     continue;
                 columns.Add(column);
 
-                // SQLite compares decimals again, because their collation may also check the spelling.
+                // Let SQLite recheck decimals, because their collation may reject ambiguous pairs such as 1.1 and 1.10.
                 byte isOmitted = table.DecimalColumns.Contains(column) ? (byte)0 : (byte)1;
                 info->Uses[place] = new ConstraintUse { Argument = columns.Count, IsOmitted = isOmitted };
             }
@@ -225,8 +233,8 @@ internal sealed unsafe class VirtualTable : IDisposable
         }
     }
 
-#pragma warning disable CS0649 // SQLite fills them.
-    /// <summary>sqlite3_vtab, and what is ours behind it.</summary>
+#pragma warning disable CS0649 // SQLite assigns these fields.
+    /// <summary>A sqlite3_vtab, followed by the handle of the managed table.</summary>
     private struct NativeTable
     {
         public nint Module, References, Error, State;
@@ -238,7 +246,7 @@ internal sealed unsafe class VirtualTable : IDisposable
         public nint State;
     }
 
-    /// <summary>sqlite3_index_info, as far as it is used.</summary>
+    /// <summary>The leading fields of sqlite3_index_info, up to the last one that is used.</summary>
     private struct IndexInfo
     {
         public int ConstraintCount;

@@ -1,6 +1,9 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>A call from its parenthesis on: arguments, the keywords that some functions have between them, and what aggregates and windows have behind.</summary>
+/// <summary>
+/// Parses a function call from its opening parenthesis: the arguments, keyword forms such as <c>trim(x FROM y)</c>, and
+/// the trailing WITHIN GROUP, FILTER and OVER clauses.
+/// </summary>
 internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
 {
     public Call Read(int at, string name)
@@ -18,7 +21,7 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         return call;
     }
 
-    /// <summary>None, if ORDER BY does not come.</summary>
+    /// <summary>Parses an optional ORDER BY clause. Returns an empty array if it is absent.</summary>
     public Ordering[] Order() => !tokens.Take("order", "by") ? [] : tokens.List(() =>
     {
         Expression key = expressions.Read();
@@ -43,7 +46,10 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
 
     private Call? WithKeywords(int at, string name) => name switch
     {
-        "extract" => new Call(at, name, new Literal(tokens.At, LiteralKind.Text, tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.Label("a part of a time")), Behind("from")),
+        "extract" => new Call(at, name,
+            new Literal(tokens.At, LiteralKind.Text,
+                tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.Label("a part of a time")),
+            Behind("from")),
         "position" => Position(at, expressions.ReadTight()),
         "substring" => Substring(at),
         "trim" => Trim(at),
@@ -57,7 +63,7 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         return expressions.Read();
     }
 
-    /// <summary>As in <c>make_interval(days => 3)</c>. No other function takes named arguments.</summary>
+    /// <summary>Parses named arguments, as in <c>make_interval(days => 3)</c>. No other function takes them.</summary>
     private Call NamedInterval(int at)
     {
         string[] names = ["years", "months", "weeks", "days", "hours", "mins", "secs"];

@@ -17,7 +17,7 @@ internal sealed class CursorParser(Tokens tokens, QueryParser queries)
         string name = tokens.Name("a cursor");
         while (tokens.Take("no", "scroll") || tokens.Take("asensitive"))
         {
-            // These describe every cursor.
+            // These options are ignored, because every cursor already behaves this way.
         }
         int at = tokens.At;
         if (tokens.TakeAny("scroll", "binary", "insensitive") is { } option)

@@ -1,11 +1,14 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>CREATE, ALTER, DROP and TRUNCATE. What a store of keys cannot keep, such as a foreign key, is refused and not passed over.</summary>
+/// <summary>
+/// Parses CREATE, ALTER, DROP and TRUNCATE. Constraints that a key-value store cannot enforce, such as foreign keys,
+/// are rejected instead of being silently ignored.
+/// </summary>
 internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
 {
     private const string OnlyTheKey = "Tables support only a single-column PRIMARY KEY, NOT NULL and DEFAULT.";
 
-    /// <summary>Of <see cref="ColumnDefinition.Text"/>.</summary>
+    /// <summary>Parses a stored column declaration (<see cref="ColumnDefinition.Text"/>).</summary>
     public static ColumnDeclaration Parse(string declaration)
     {
         var tokens = new Tokens(declaration);
@@ -32,7 +35,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         };
     }
 
-    /// <summary>In parentheses: names, each with a value that may be left out and may stand behind =.</summary>
+    /// <summary>Parses a parenthesized list of options, each of the form <c>name [=] [value]</c>.</summary>
     public Option[] Options() => tokens.InParentheses(() => tokens.List(() =>
     {
         (int at, string name) = (tokens.At, tokens.Label("the name of an option"));
@@ -85,13 +88,18 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         if (tokens.Is("as"))
             throw SqlException.NotSupported("CREATE TABLE AS", tokens.At, "Create the table, then INSERT INTO it SELECT.");
         List<(int At, string Name)> keys = [];
-        ColumnDefinition[] columns = [.. tokens.InParentheses(() => tokens.List(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
+        ColumnDefinition[] columns = [.. tokens.InParentheses(() =>
+            tokens.List(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
         foreach ((int at, string name) in keys)
         {
             int place = Array.FindIndex(columns, column => column.Name == name);
             if (place < 0)
                 throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} named in key does not exist", at);
-            columns[place] = columns[place] with { Declaration = columns[place].Declaration with { IsKey = true }, Text = columns[place].Text + " PRIMARY KEY" };
+            columns[place] = columns[place] with
+            {
+                Declaration = columns[place].Declaration with { IsKey = true },
+                Text = columns[place].Text + " PRIMARY KEY"
+            };
         }
         return new CreateTable(table, mayExist, columns, tokens.Take("with") ? Options() : []);
     }
@@ -137,12 +145,16 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
             : tokens.Take("not", "null") ? declaration with { IsNotNull = true }
             : tokens.Take("null") ? declaration
             : tokens.Take("noindex") ? declaration with { IsIndexed = false }
-            : tokens.Take("generated", "by", "default", "as", "identity") || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsCounted = true }
+            : tokens.Take("generated", "by", "default", "as", "identity")
+                || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsCounted = true }
             : tokens.Take("default") ? declaration with { Default = Default(start), DefaultText = tokens.Since(start) }
             : null;
     }
 
-    /// <summary>A subquery would read with the rights of whoever inserts.</summary>
+    /// <summary>
+    /// Parses a DEFAULT expression. Subqueries are rejected, because they would run with the privileges of the user who
+    /// inserts a row.
+    /// </summary>
     private Expression Default(int at)
     {
         (int terms, Expression value) = (queries.Terms, queries.Expressions.ReadTight());

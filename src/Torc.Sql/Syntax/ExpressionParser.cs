@@ -1,6 +1,9 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>Operators, by PostgreSQL's precedence. BETWEEN and the negated forms become what they mean.</summary>
+/// <summary>
+/// Parses operators with PostgreSQL's precedence. BETWEEN is rewritten as two comparisons, and forms such as NOT IN as
+/// NOT applied to the positive form.
+/// </summary>
 internal sealed class ExpressionParser
 {
     private readonly Tokens _tokens;
@@ -8,7 +11,7 @@ internal sealed class ExpressionParser
 
     public ExpressionParser(Tokens tokens, QueryParser queries) => (_tokens, _operands) = (tokens, new OperandParser(tokens, this, queries));
 
-    /// <summary>From the weakest to the strongest.</summary>
+    /// <summary>The precedence levels, from the lowest to the highest.</summary>
     private enum Level
     {
         Not,
@@ -29,7 +32,10 @@ internal sealed class ExpressionParser
 
     public Expression[] List() => _tokens.List(Read);
 
-    /// <summary>Where IN, NOT and NULL mean something else behind it.</summary>
+    /// <summary>
+    /// Parses an expression without comparison or logical operators, for contexts in which a following IN, NOT or NULL
+    /// belongs to the enclosing syntax.
+    /// </summary>
     public Expression ReadTight() => Read(Level.Other);
 
     private static Expression Negated(Expression test, bool isNegated) => isNegated ? new Unary(test.At, "not", test) : test;
@@ -73,10 +79,15 @@ internal sealed class ExpressionParser
         if (_tokens.TakeAny("-", "+", "~") is not { } sign)
             return _operands.Read();
         Expression operand = Read(Level.Sign);
-        return sign == "-" && operand is Literal { Kind: LiteralKind.Number, Text: [not '-', ..] } number ? number with { At = at, Text = "-" + number.Text } : new Unary(at, sign, operand);
+        return sign == "-" && operand is Literal { Kind: LiteralKind.Number, Text: [not '-', ..] } number
+            ? number with { At = at, Text = "-" + number.Text }
+            : new Unary(at, sign, operand);
     }
 
-    /// <summary>Null: no operator of that strength follows.</summary>
+    /// <summary>
+    /// Extends the left operand with the next operator. Returns null if no operator of at least the given precedence
+    /// follows.
+    /// </summary>
     private Expression? Continued(Expression left, Level least)
     {
         int at = _tokens.At;
@@ -119,7 +130,12 @@ internal sealed class ExpressionParser
         {
             case "in":
                 Expression items = _operands.Enclosed();
-                return Negated(items is Subquery { Kind: SubqueryKind.Value } ? new Quantified(at, "=", false, left, items) : new InList(at, left, items is RowOf row && (left is not RowOf || row.Items[0] is RowOf) ? row.Items : [items]), isNegated);
+                return Negated(
+                    items is Subquery { Kind: SubqueryKind.Value }
+                        ? new Quantified(at, "=", false, left, items)
+                        : new InList(at, left,
+                            items is RowOf row && (left is not RowOf || row.Items[0] is RowOf) ? row.Items : [items]),
+                    isNegated);
             case "between":
                 Expression low = Read(Level.Other);
                 _tokens.Expect("and");
@@ -128,7 +144,9 @@ internal sealed class ExpressionParser
                 throw SqlException.NotSupported("SIMILAR TO", at, "Use LIKE, or ~ with a regular expression.");
             default:
                 Expression like = Operated(at, (isNegated ? "!" : "") + (word == "like" ? "~~" : "~~*"), left, Level.Pattern);
-                return like is Binary plain && _tokens.Take("escape") ? plain with { Right = new Call(at, "like_escape", plain.Right, Read(Level.Other)) } : like;
+                return like is Binary plain && _tokens.Take("escape")
+                    ? plain with { Right = new Call(at, "like_escape", plain.Right, Read(Level.Other)) }
+                    : like;
         }
     }
 }

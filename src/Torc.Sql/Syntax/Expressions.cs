@@ -1,7 +1,7 @@
 namespace Torc.Sql.Syntax;
 
 /// <summary>A node of a parsed expression.</summary>
-/// <param name="At">Where errors about it point to.</param>
+/// <param name="At">The node's offset in the statement text, for error messages.</param>
 internal abstract record Expression(int At);
 
 internal enum LiteralKind
@@ -14,7 +14,7 @@ internal enum LiteralKind
 
 internal sealed record Literal(int At, LiteralKind Kind, string Text = "") : Expression(At);
 
-/// <param name="Number">From 1.</param>
+/// <param name="Number">The one-based parameter number, as in $1.</param>
 internal sealed record Parameter(int At, int Number) : Expression(At);
 
 internal sealed record ColumnName(int At, string? Table, string Column) : Expression(At);
@@ -23,17 +23,19 @@ internal sealed record Star(int At, string? Table) : Expression(At);
 
 internal sealed record DefaultValue(int At) : Expression(At);
 
-/// <param name="Operator">A sign, "not", or a test such as "is null".</param>
+/// <param name="Operator">An operator symbol, "not", or a test such as "is null".</param>
 internal sealed record Unary(int At, string Operator, Expression Operand) : Expression(At);
 
-/// <param name="Operator">A sign, or "is not distinct from". LIKE is ~~ and ILIKE ~~*, as in PostgreSQL.</param>
+/// <param name="Operator">
+/// An operator symbol, or "is not distinct from". As in PostgreSQL, LIKE is ~~ and ILIKE is ~~*.
+/// </param>
 internal sealed record Binary(int At, string Operator, Expression Left, Expression Right) : Expression(At);
 
 internal sealed record Logic(int At, bool IsAnd, Expression[] Operands) : Expression(At);
 
 internal sealed record InList(int At, Expression Operand, Expression[] Items) : Expression(At);
 
-/// <summary>ANY or ALL, of an array or a <see cref="Subquery"/>.</summary>
+/// <summary>A comparison with ANY or ALL, whose right side is an array or a <see cref="Subquery"/>.</summary>
 internal sealed record Quantified(int At, string Operator, bool IsAll, Expression Left, Expression Right) : Expression(At);
 
 internal enum SubqueryKind
@@ -63,7 +65,7 @@ internal sealed record Call(int At, string Name, params Expression[] Arguments) 
 
     public Ordering[] Order { get; init; } = [];
 
-    /// <summary>The order is that of WITHIN GROUP.</summary>
+    /// <summary>Whether <see cref="Order"/> comes from a WITHIN GROUP clause.</summary>
     public bool IsWithinGroup { get; init; }
 
     public Expression? Filter { get; init; }
@@ -73,12 +75,15 @@ internal sealed record Call(int At, string Name, params Expression[] Arguments) 
 
 internal sealed record Ordering(Expression Key, bool IsDescending, bool AreNullsFirst);
 
-/// <param name="Base">The name of a window that it builds on.</param>
+/// <param name="Base">The name of an existing window that this window extends.</param>
 internal sealed record Window(int At, string? Base, Expression[] Partition, Ordering[] Order, Frame? Frame);
 
 /// <param name="Unit">"rows", "range" or "groups".</param>
-/// <param name="Exclusion">What follows EXCLUDE.</param>
+/// <param name="Exclusion">The keywords after EXCLUDE, or null if the clause is absent.</param>
 internal sealed record Frame(string Unit, FrameBound Start, FrameBound End, string? Exclusion);
 
-/// <param name="Words">"preceding" or "following" behind an offset, and all words otherwise.</param>
+/// <param name="Words">
+/// The keywords of the bound: "preceding" or "following" if it has an offset, and otherwise the full phrase, such as
+/// "current row".
+/// </param>
 internal sealed record FrameBound(Expression? Offset, string Words);

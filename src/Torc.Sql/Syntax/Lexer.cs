@@ -17,10 +17,10 @@ internal enum TokenKind
     Sign,
 }
 
-/// <param name="At">Where it begins in the statement's text.</param>
+/// <param name="At">The token's start offset in the statement text.</param>
 internal readonly record struct Token(TokenKind Kind, string Text, int At, int End);
 
-/// <summary>Cuts PostgreSQL's SQL into tokens, with <c>standard_conforming_strings</c> on.</summary>
+/// <summary>Splits PostgreSQL's SQL into tokens, with <c>standard_conforming_strings</c> on.</summary>
 internal sealed class Lexer(string text, int at = 0)
 {
     private const string OperatorLetters = "+-*/<>=~!@#%^&|`?";
@@ -30,7 +30,7 @@ internal sealed class Lexer(string text, int at = 0)
 
     private int _at = at;
 
-    /// <summary>False: escapes are passed over, and none is a mistake.</summary>
+    /// <summary>Whether to decode numeric escapes in strings. If false, they are skipped without validation.</summary>
     public bool ReadsEscapes { get; init; } = true;
 
     public Token Next()
@@ -48,7 +48,9 @@ internal sealed class Lexer(string text, int at = 0)
     private (TokenKind, string) Read(char first) => first switch
     {
         '\'' => (TokenKind.Text, Quoted('\'', hasEscapes: false)),
-        '"' => (TokenKind.QuotedName, Quoted('"', hasEscapes: false) is { Length: > 0 } name ? name : throw Mistake("zero-length delimited identifier", _at - 2)),
+        '"' => (TokenKind.QuotedName, Quoted('"', hasEscapes: false) is { Length: > 0 } name
+            ? name
+            : throw Mistake("zero-length delimited identifier", _at - 2)),
         'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(text[++_at], hasEscapes: first is 'e' or 'E')),
         '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, While(_at + 1, char.IsAsciiDigit)),
         '$' => (TokenKind.Text, DollarQuoted()),
@@ -57,7 +59,9 @@ internal sealed class Lexer(string text, int at = 0)
         _ => (TokenKind.Sign, Sign(first)),
     };
 
-    private static string Folded(string word) => word.AsSpan().ContainsAnyInRange('A', 'Z') ? new([.. word.Select(static letter => char.IsAsciiLetterUpper(letter) ? (char)(letter | 0x20) : letter)]) : word;
+    private static string Folded(string word) => word.AsSpan().ContainsAnyInRange('A', 'Z')
+        ? new([.. word.Select(static letter => char.IsAsciiLetterUpper(letter) ? (char)(letter | 0x20) : letter)])
+        : word;
 
     private string While(int start, Func<char, bool> belongs)
     {
@@ -106,13 +110,17 @@ internal sealed class Lexer(string text, int at = 0)
         return IsLetter(Ahead(0)) ? throw Mistake("trailing junk after numeric literal", start) : text[start.._at];
     }
 
-    /// <summary>An operator ends before a comment, and with + or - only if it has a letter that SQL's own operators lack.</summary>
+    /// <summary>
+    /// Reads an operator or a punctuation mark. As in PostgreSQL, an operator stops at the start of a comment, and a
+    /// multi-character operator may end in + or - only if it contains a character that no standard SQL operator uses.
+    /// </summary>
     private string Sign(char first)
     {
         int length = first == ':' && Ahead(1) == ':' ? 2 : 1;
         if (OperatorLetters.Contains(first, StringComparison.Ordinal))
         {
-            while (length < OperatorLengthMax && OperatorLetters.Contains(Ahead(length), StringComparison.Ordinal) && (Ahead(length), Ahead(length + 1)) is not (('-', '-') or ('/', '*')))
+            while (length < OperatorLengthMax && OperatorLetters.Contains(Ahead(length), StringComparison.Ordinal)
+                && (Ahead(length), Ahead(length + 1)) is not (('-', '-') or ('/', '*')))
                 length++;
             while (length > 1 && Ahead(length - 1) is '+' or '-' && !text.AsSpan(_at, length).ContainsAnyExcept(LettersOfStandard))
                 length--;
@@ -148,12 +156,19 @@ internal sealed class Lexer(string text, int at = 0)
         return value;
     }
 
-    /// <summary>From the backslash to the last letter of the escape.</summary>
+    /// <summary>Decodes the escape at the current backslash, and stops on the escape's last character.</summary>
     private void Unescape(StringBuilder value)
     {
         int start = _at;
         char kind = Ahead(1);
-        (int skip, int most, int radix) = kind switch { 'x' => (2, 2, 16), 'u' => (2, 4, 16), 'U' => (2, 8, 16), >= '0' and <= '7' => (1, 3, 8), _ => (0, 0, 0) };
+        (int skip, int most, int radix) = kind switch
+        {
+            'x' => (2, 2, 16),
+            'u' => (2, 4, 16),
+            'U' => (2, 8, 16),
+            >= '0' and <= '7' => (1, 3, 8),
+            _ => (0, 0, 0)
+        };
         int digits = 0;
         while (digits < most && (radix == 16 ? char.IsAsciiHexDigit(Ahead(skip + digits)) : Ahead(skip + digits) is >= '0' and <= '7'))
             digits++;
@@ -163,7 +178,9 @@ internal sealed class Lexer(string text, int at = 0)
             _at++;
             return;
         }
-        long code = radix == 16 ? long.Parse(text.AsSpan(_at + skip, digits), NumberStyles.HexNumber) : Convert.ToInt64(text.Substring(_at + skip, digits), radix);
+        long code = radix == 16
+            ? long.Parse(text.AsSpan(_at + skip, digits), NumberStyles.HexNumber)
+            : Convert.ToInt64(text.Substring(_at + skip, digits), radix);
         if (code == 0 || code > (most < 4 ? 0x7f : 0x10ffff))
             throw Mistake("invalid escape: write a non-ASCII character as \\uXXXX", start);
         value.Append(code > char.MaxValue ? char.ConvertFromUtf32((int)code) : $"{(char)code}");

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Torc.Sql.Syntax;
 
-/// <summary>What stands between operators: literals, names, calls and the forms that have keywords of their own, with the casts and subscripts behind them.</summary>
+/// <summary>
+/// Parses operands: literals, names, function calls and keyword forms such as CASE, including any trailing casts and
+/// subscripts.
+/// </summary>
 internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions, QueryParser queries)
 {
     public const int ParametersMax = 65_535;
@@ -27,7 +30,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             }
             else if (tokens.Take("."))
             {
-                // The only records are those of _pg_expandarray, whose fields are read by functions.
+                // Only _pg_expandarray returns records. Its fields x and n are read by the functions ".x" and ".n".
                 string field = tokens.TakeAny("x", "n") ?? throw SqlException.NotSupported("a field of a record", at);
                 operand = new Call(at, "." + field, operand);
             }
@@ -43,7 +46,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         }
     }
 
-    /// <summary>There is one collation: by bytes.</summary>
+    /// <summary>Skips a collation name, and throws unless it means byte order, the only supported collation.</summary>
     public static void SkipCollation(Tokens tokens)
     {
         tokens.Take("pg_catalog", ".");
@@ -55,7 +58,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             };
     }
 
-    /// <summary>A query, an expression or a row, in parentheses.</summary>
+    /// <summary>Parses a parenthesized subquery, expression or row.</summary>
     public Expression Enclosed()
     {
         int at = tokens.At;
@@ -102,7 +105,8 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             "array" => () => tokens.Is("(") ? new Subquery(at, SubqueryKind.Array, tokens.InParentheses(queries.Read)) : Items(at),
             "exists" when isCalled => () => new Subquery(at, SubqueryKind.Exists, tokens.InParentheses(queries.Read)),
             "row" when isCalled => () => new RowOf(at, tokens.InParentheses(expressions.List)),
-            "current_date" or "current_timestamp" or "localtimestamp" or "current_user" or "session_user" or "current_role" or "current_catalog" or "current_schema" when !isCalled => () => new Call(at, word),
+            "current_date" or "current_timestamp" or "localtimestamp" or "current_user" or "session_user"
+                or "current_role" or "current_catalog" or "current_schema" when !isCalled => () => new Call(at, word),
             "left" or "right" or "current_schema" when isCalled => () => _calls.Read(at, word),
             _ => null,
         };
@@ -159,7 +163,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         return new Case(at, operand, [.. branches], otherwise);
     }
 
-    /// <summary>Schemas in front of a table or a function say nothing here.</summary>
+    /// <summary>Parses a column reference or a function call. Schema qualifiers are ignored.</summary>
     private Expression Named(int at)
     {
         (string? table, string name) = (null, tokens.Name("an expression"));

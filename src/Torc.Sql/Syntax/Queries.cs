@@ -10,7 +10,7 @@ internal sealed record Query(int At, QueryBody Body)
 
     public Expression? Offset { get; init; }
 
-    /// <summary>FOR UPDATE, and its like.</summary>
+    /// <summary>Whether the query has a locking clause, such as FOR UPDATE or FOR SHARE.</summary>
     public bool Locks { get; init; }
 }
 
@@ -24,7 +24,7 @@ internal sealed record Select(int At, SelectItem[] Items) : QueryBody(At)
 
     public Expression[] DistinctOn { get; init; } = [];
 
-    /// <summary>Tables with commas between them are inner joins without a condition.</summary>
+    /// <summary>The FROM clause. Comma-separated tables become inner joins without a condition.</summary>
     public Source? From { get; init; }
 
     public Expression? Where { get; init; }
@@ -43,14 +43,14 @@ internal sealed record ValueRows(int At, Expression[][] Rows) : QueryBody(At);
 /// <param name="Operator">"union", "intersect" or "except".</param>
 internal sealed record SetOperation(int At, string Operator, bool IsAll, Query Left, Query Right) : QueryBody(At);
 
-/// <summary>A query in parentheses, with more clauses behind them.</summary>
+/// <summary>A parenthesized query that has further clauses, such as ORDER BY, outside the parentheses.</summary>
 internal sealed record Enclosed(int At, Query Query) : QueryBody(At);
 
 internal sealed record TableName(int At, string? Schema, string Name);
 
 internal sealed record Alias(string Name, string[]? Columns = null);
 
-/// <summary>What stands behind FROM.</summary>
+/// <summary>An item of a FROM clause.</summary>
 internal abstract record Source(int At);
 
 internal sealed record NamedSource(TableName Table, Alias? Alias = null) : Source(Table.At);

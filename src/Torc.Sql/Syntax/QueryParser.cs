@@ -1,6 +1,6 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>SELECT, VALUES, WITH and what joins them.</summary>
+/// <summary>Parses queries: SELECT, VALUES, WITH and set operations such as UNION.</summary>
 internal sealed class QueryParser
 {
     private readonly Tokens _tokens;
@@ -9,17 +9,22 @@ internal sealed class QueryParser
 
     public ExpressionParser Expressions { get; }
 
-    /// <summary>Terms of queries that were read.</summary>
+    /// <summary>The number of query terms (such as SELECT or VALUES) parsed so far, for detecting subqueries.</summary>
     public int Terms { get; private set; }
 
-    /// <summary>One that begins with a parenthesis is known only behind it.</summary>
+    /// <summary>
+    /// Whether a query keyword comes next. An opening parenthesis does not count, because it may also start an
+    /// expression or a join.
+    /// </summary>
     public bool IsQuery => _tokens.Is("select") || _tokens.Is("with") || _tokens.Is("table") || (_tokens.Is("values") && _tokens.Is("(", 1));
 
     public Query Read() => Read(With());
 
-    public Query Read(CommonTable[] with) => _tokens.Nested(() => ReadBehind(Term()) is var query && with.Length == 0 ? query : (query.With.Length == 0 ? query : Around(query)) with { With = with });
+    public Query Read(CommonTable[] with) => _tokens.Nested(() => ReadBehind(Term()) is var query && with.Length == 0
+        ? query
+        : (query.With.Length == 0 ? query : Around(query)) with { With = with });
 
-    /// <summary>Goes on behind the first term of a query.</summary>
+    /// <summary>Parses the set operations and trailing clauses that follow the first term of a query.</summary>
     public Query ReadBehind(Query first)
     {
         Query query = Intersected(first);
@@ -35,7 +40,7 @@ internal sealed class QueryParser
         return query;
     }
 
-    /// <summary>None, if WITH does not come.</summary>
+    /// <summary>Parses an optional WITH clause. Returns an empty array if it is absent.</summary>
     public CommonTable[] With()
     {
         if (!_tokens.Take("with"))
@@ -57,7 +62,7 @@ internal sealed class QueryParser
         ? new SelectItem(new Star(_tokens.Take().At, null))
         : new SelectItem(Expressions.Read(), _tokens.Take("as") ? _tokens.Label("a name") : _tokens.IsName ? _tokens.Take().Text : null));
 
-    /// <summary>What follows a keyword, if that comes.</summary>
+    /// <summary>Parses the given keyword and the expression after it. Returns null if the keyword is absent.</summary>
     public Expression? Behind(string word) => _tokens.Take(word) ? Expressions.Read() : null;
 
     public Source From() => _tokens.Nested(() =>
@@ -115,7 +120,10 @@ internal sealed class QueryParser
         }
         if (query.Locks || !_tokens.Take("for"))
             return null;
-        return _tokens.Take("update") || _tokens.Take("share") || _tokens.Take("no", "key", "update") || _tokens.Take("key", "share") ? query with { Locks = true } : throw _tokens.Expected("UPDATE or SHARE");
+        return _tokens.Take("update") || _tokens.Take("share")
+            || _tokens.Take("no", "key", "update") || _tokens.Take("key", "share")
+            ? query with { Locks = true }
+            : throw _tokens.Expected("UPDATE or SHARE");
     }
 
     private Query Term()
@@ -182,9 +190,15 @@ internal sealed class QueryParser
         if (_tokens.Take("lateral") && _tokens.Is("("))
             throw SqlException.NotSupported("LATERAL with a subquery", at, "Use a subquery in the select list, or a window function.");
         if (_tokens.Is("("))
-            return _tokens.InParentheses(() => InnerSource(at)) is var inner && inner is QuerySource { Alias: null } query ? query with { Alias = ReadAlias() } : inner;
+            return _tokens.InParentheses(() => InnerSource(at)) is var inner
+                && inner is QuerySource { Alias: null } query
+                ? query with { Alias = ReadAlias() }
+                : inner;
         TableName table = Table();
-        return _tokens.Is("(") ? new FunctionSource(Expressions.Operands.Calls.Read(at, table.Name), _tokens.Take("with", "ordinality"), ReadAlias()) : new NamedSource(table, ReadAlias());
+        return _tokens.Is("(")
+            ? new FunctionSource(
+                Expressions.Operands.Calls.Read(at, table.Name), _tokens.Take("with", "ordinality"), ReadAlias())
+            : new NamedSource(table, ReadAlias());
     }
 
     private Source InnerSource(int at)

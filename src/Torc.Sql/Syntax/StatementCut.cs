@@ -1,12 +1,17 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>How far a text belongs to its first statement, for those who read statements line by line.</summary>
-/// <param name="Start">Of the first token; <paramref name="End"/> if there is none.</param>
-/// <param name="End">At the semicolon; else where a quote or a comment begins that is not closed; else the length of the text.</param>
-/// <param name="IsEnded">A semicolon stands at <paramref name="End"/>.</param>
+/// <summary>The extent of the first statement in a text, for callers that read statements line by line.</summary>
+/// <param name="Start">The offset of the first token, or <paramref name="End"/> if there is none.</param>
+/// <param name="End">
+/// The offset of the terminating semicolon. Without one, it is the start of an unclosed quote or comment, or else the
+/// length of the text.
+/// </param>
+/// <param name="IsEnded">Whether there is a semicolon at <paramref name="End"/>.</param>
 public readonly record struct StatementCut(int Start, int End, bool IsEnded)
 {
-    /// <summary>Passes over mistakes: the parser tells of them.</summary>
+    /// <summary>
+    /// Finds the statement at an offset. Syntax errors are ignored, as the parser reports them later.
+    /// </summary>
     public static StatementCut Of(string text, int from)
     {
         var lexer = new Lexer(text, from) { ReadsEscapes = false };

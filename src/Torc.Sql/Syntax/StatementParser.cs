@@ -1,6 +1,6 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>Statements, but for the definitions of tables.</summary>
+/// <summary>Parses statements. Table definitions are delegated to <see cref="DefinitionParser"/>.</summary>
 internal sealed class StatementParser
 {
     private readonly Tokens _tokens;
@@ -14,7 +14,7 @@ internal sealed class StatementParser
         _definitions = new DefinitionParser(_tokens, _queries);
     }
 
-    /// <summary>All statements of a text; none if it has only comments.</summary>
+    /// <summary>Parses all statements in a text. Returns an empty list if the text has only comments.</summary>
     public static List<Statement> Parse(string text)
     {
         var parser = new StatementParser(text);
@@ -79,10 +79,13 @@ internal sealed class StatementParser
         {
             "insert" => ReadInsert(),
             "update" => new Update(Target(), Assignments(), _tokens.Take("from") ? _queries.From() : null, _queries.Behind("where")),
-            "delete" => new Delete(_tokens.Take("from") ? Target() : throw _tokens.Expected("FROM"), _tokens.Take("using") ? _queries.From() : null, _queries.Behind("where")),
+            "delete" => new Delete(_tokens.Take("from") ? Target() : throw _tokens.Expected("FROM"),
+                _tokens.Take("using") ? _queries.From() : null, _queries.Behind("where")),
             _ => null,
         };
-        return change is null ? new QueryStatement(_queries.Read(with)) : change with { With = with, Returning = _tokens.Take("returning") ? _queries.Items() : null };
+        return change is null
+            ? new QueryStatement(_queries.Read(with))
+            : change with { With = with, Returning = _tokens.Take("returning") ? _queries.Items() : null };
     }
 
     private NamedSource Target() => new(_queries.Table(), _tokens.Is("set") ? null : _queries.ReadAlias());
@@ -120,10 +123,19 @@ internal sealed class StatementParser
         if (word is "rollback" or "abort" && !_tokens.Take("to"))
             return new Control(TransactionStep.Rollback);
         _tokens.Take("savepoint");
-        return new Control(word switch { "savepoint" => TransactionStep.Savepoint, "release" => TransactionStep.Release, _ => TransactionStep.RollbackTo }, _tokens.Name("a savepoint"));
+        return new Control(
+            word switch
+            {
+                "savepoint" => TransactionStep.Savepoint,
+                "release" => TransactionStep.Release,
+                _ => TransactionStep.RollbackTo
+            },
+            _tokens.Name("a savepoint"));
     }
 
-    /// <summary>Whether it is read-only; null: it does not say.</summary>
+    /// <summary>
+    /// Parses transaction modes. Returns true for READ ONLY, false for READ WRITE, and null for neither.
+    /// </summary>
     private bool? Mode()
     {
         bool? isReadOnly = null;
@@ -131,7 +143,8 @@ internal sealed class StatementParser
         {
             int at = _tokens.At;
             if (_tokens.Take("isolation", "level") && !_tokens.Take("read", "committed") && !_tokens.Take("read", "uncommitted"))
-                throw SqlException.NotSupported("an isolation level above READ COMMITTED", at, "Read with SELECT … FOR UPDATE: COMMIT then fails if one of these rows was changed.");
+                throw SqlException.NotSupported("an isolation level above READ COMMITTED", at,
+                    "Read with SELECT … FOR UPDATE: COMMIT then fails if one of these rows was changed.");
             if (_tokens.Take("read"))
                 isReadOnly = (_tokens.TakeAny("only", "write") ?? throw _tokens.Expected("ONLY or WRITE")) == "only";
             _ = _tokens.Take("not", "deferrable") || _tokens.Take("deferrable") || _tokens.Take(",");
@@ -164,15 +177,20 @@ internal sealed class StatementParser
         return _tokens.Take(".") ? $"{name}.{_tokens.Label("the name of a setting")}" : name;
     }
 
-    private string SettingValue() => (_tokens.TakeAny("-", "+") ?? "") + (_tokens.Next.Kind is TokenKind.Text or TokenKind.Number ? _tokens.Take().Text : _tokens.Label("a value"));
+    private string SettingValue() => (_tokens.TakeAny("-", "+") ?? "")
+        + (_tokens.Next.Kind is TokenKind.Text or TokenKind.Number ? _tokens.Take().Text : _tokens.Label("a value"));
 
     private Explain ReadExplain()
     {
-        Option[] options = _tokens.Is("(") && !_tokens.Is("select", 1) ? _definitions.Options() : _tokens.Take("analyze") ? [new Option(0, "analyze", "true")] : [];
+        Option[] options = _tokens.Is("(") && !_tokens.Is("select", 1) ? _definitions.Options()
+            : _tokens.Take("analyze") ? [new Option(0, "analyze", "true")] : [];
         _tokens.Take("verbose");
         if (Array.Find(options, static option => option is { Name: "format", Value: not "text" }) is { } format)
             throw SqlException.NotSupported("an EXPLAIN format other than text", format.At);
-        return new Explain(QueryOrChange(), Array.Find(options, static option => option.Name == "analyze") is { } analyze ? analyze.Value is not ("false" or "off" or "0") : null);
+        return new Explain(QueryOrChange(),
+            Array.Find(options, static option => option.Name == "analyze") is { } analyze
+                ? analyze.Value is not ("false" or "off" or "0")
+                : null);
     }
 
     private Copy ReadCopy()
@@ -188,7 +206,12 @@ internal sealed class StatementParser
             throw SqlException.NotSupported("COPY with a server-side file or program", _tokens.At,
                 "Use STDIN or STDOUT, or psql's \\copy.");
         if (!isIn && table is not null)
-            rows = new Query(at, new Select(at, columns is null ? [new SelectItem(new Star(at, null))] : [.. columns.Select(column => new SelectItem(new ColumnName(at, null, column)))]) { From = new NamedSource(table) });
+            rows = new Query(at, new Select(at, columns is null
+                ? [new SelectItem(new Star(at, null))]
+                : [.. columns.Select(column => new SelectItem(new ColumnName(at, null, column)))])
+            {
+                From = new NamedSource(table)
+            });
         _tokens.Take("with");
         return new Copy(table, columns, rows, _tokens.Is("(") ? _definitions.Options() : OlderCopyOptions());
     }

@@ -14,24 +14,24 @@ internal abstract record Change(NamedSource Target) : Statement
     public SelectItem[]? Returning { get; init; }
 }
 
-/// <param name="Rows">Null: DEFAULT VALUES.</param>
+/// <param name="Rows">The query that produces the rows, or null for DEFAULT VALUES.</param>
 internal sealed record Insert(NamedSource Target, string[]? Columns, Query? Rows, OnConflict? OnConflict) : Change(Target);
 
-/// <param name="Assignments">Null: DO NOTHING.</param>
+/// <param name="Assignments">The assignments of DO UPDATE, or null for DO NOTHING.</param>
 internal sealed record OnConflict(int At, string[]? Columns, Assignment[]? Assignments, Expression? Where);
 
 internal sealed record Update(NamedSource Target, Assignment[] Assignments, Source? From, Expression? Where) : Change(Target);
 
 internal sealed record Delete(NamedSource Target, Source? Using, Expression? Where) : Change(Target);
 
-/// <summary>All that a column's definition says behind its name.</summary>
+/// <summary>The type and constraints that follow the name in a column definition.</summary>
 internal sealed record ColumnDeclaration(TypeName Type)
 {
     public bool IsKey { get; init; }
 
     public bool IsNotNull { get; init; }
 
-    /// <summary>Serial, or an identity.</summary>
+    /// <summary>Whether the column is a serial or identity column.</summary>
     public bool IsCounted { get; init; }
 
     public bool IsIndexed { get; init; } = true;
@@ -41,10 +41,10 @@ internal sealed record ColumnDeclaration(TypeName Type)
     public string? DefaultText { get; init; }
 }
 
-/// <param name="Text">That parses to the declaration.</param>
+/// <param name="Text">The source text of the declaration, which is stored and later parsed again.</param>
 internal sealed record ColumnDefinition(int At, string Name, ColumnDeclaration Declaration, string Text);
 
-/// <summary>A name and its value in lower case, or as it was if it stood in quotes.</summary>
+/// <summary>An option of a statement. Its name and value are folded to lower case unless they were quoted.</summary>
 internal sealed record Option(int At, string Name, string Value);
 
 internal sealed record CreateTable(TableName Table, bool MayExist, ColumnDefinition[] Columns, Option[] Options) : Statement;
@@ -57,10 +57,10 @@ internal sealed record DropTables(TableName[] Tables, bool MayLack) : Statement;
 
 internal sealed record Truncate(TableName[] Tables) : Statement;
 
-/// <param name="Rows">What COPY TO sends; null for COPY FROM.</param>
+/// <param name="Rows">The query whose rows COPY TO sends, or null for COPY FROM.</param>
 internal sealed record Copy(TableName? Table, string[]? Columns, Query? Rows, Option[] Options) : Statement;
 
-/// <param name="Analyzes">Null: it does not say.</param>
+/// <param name="Analyzes">The value of the ANALYZE option, or null if it was not specified.</param>
 internal sealed record Explain(Statement Statement, bool? Analyzes) : Statement;
 
 internal enum TransactionStep
@@ -76,25 +76,25 @@ internal enum TransactionStep
 
 internal sealed record Control(TransactionStep Step, string Savepoint = "", bool? IsReadOnly = null) : Statement;
 
-/// <param name="Name">Null: all.</param>
-/// <param name="Value">Null: its default.</param>
+/// <param name="Name">The name of the setting, or null for RESET ALL.</param>
+/// <param name="Value">The new value, or null to restore the default.</param>
 internal sealed record SetSetting(int At, string Tag, string? Name, string? Value, bool IsLocal = false) : Statement;
 
 internal sealed record ShowSetting(int At, string Name) : Statement;
 
-/// <param name="IsHeld">WITH HOLD: the cursor outlives the commit.</param>
+/// <param name="IsHeld">Whether the cursor is declared WITH HOLD, so that it outlives the commit.</param>
 internal sealed record DeclareCursor(string Cursor, bool IsHeld, Query Query) : Statement;
 
-/// <param name="IsMove">MOVE: the rows are skipped.</param>
+/// <param name="IsMove">Whether this is MOVE, which skips the rows instead of returning them.</param>
 internal sealed record FetchRows(string Cursor, long Count, bool IsMove) : Statement;
 
-/// <param name="Cursor">Null: all.</param>
+/// <param name="Cursor">The name of the cursor, or null for CLOSE ALL.</param>
 internal sealed record CloseCursor(string? Cursor) : Statement;
 
 internal sealed record DiscardAll : Statement;
 
-/// <param name="Name">Null: all.</param>
+/// <param name="Name">The name of the prepared statement, or null for DEALLOCATE ALL.</param>
 internal sealed record Deallocate(string? Name) : Statement;
 
-/// <summary>What clients send for upkeep, and has nothing to do here: VACUUM, ANALYZE, UNLISTEN.</summary>
+/// <summary>A statement that is accepted but has no effect, such as VACUUM, ANALYZE or UNLISTEN.</summary>
 internal sealed record Idle(string Tag) : Statement;

@@ -2,18 +2,22 @@ using System.Collections.Frozen;
 
 namespace Torc.Sql.Syntax;
 
-/// <summary>The parsers' place in a text.</summary>
+/// <summary>The token stream that the parsers share, with lookahead.</summary>
 internal sealed class Tokens(string text)
 {
-    /// <summary>Of expressions and queries within each other. Parsers and binders recurse as deep.</summary>
+    /// <summary>
+    /// The maximum nesting depth of expressions and queries. It bounds recursion in parsers and binders.
+    /// </summary>
     public const int DepthMax = 200;
 
-    /// <summary>Words that are a name only in quotes, or behind a dot or AS.</summary>
+    /// <summary>Keywords that can be used as names only if they are quoted, or follow a dot or AS.</summary>
     private static readonly FrozenSet<string> Reserved = (
-        "all analyze and any array as asc both case cast check collate column constraint create cross current_catalog current_date current_role current_schema current_time current_timestamp "
-        + "current_user default desc distinct do else end except false fetch for foreign from full grant group having ilike in inner intersect into is isnull join lateral leading left like limit "
-        + "localtimestamp natural not notnull null offset on only or order outer primary references returning right select session_user similar some symmetric table then to trailing true union "
-        + "unique using when where window with").Split(' ').ToFrozenSet();
+        "all analyze and any array as asc both case cast check collate column constraint create cross current_catalog "
+        + "current_date current_role current_schema current_time current_timestamp current_user default desc distinct "
+        + "do else end except false fetch for foreign from full grant group having ilike in inner intersect into is "
+        + "isnull join lateral leading left like limit localtimestamp natural not notnull null offset on only or "
+        + "order outer primary references returning right select session_user similar some symmetric table then to "
+        + "trailing true union unique using when where window with").Split(' ').ToFrozenSet();
 
     private readonly Lexer _lexer = new(text);
     private readonly List<Token> _ahead = [];
@@ -23,7 +27,7 @@ internal sealed class Tokens(string text)
 
     public int At => Next.At;
 
-    /// <summary>Of the token that was taken last.</summary>
+    /// <summary>The end offset of the last consumed token.</summary>
     public int End { get; private set; }
 
     public bool IsName => Next.Kind == TokenKind.QuotedName || (Next.Kind == TokenKind.Word && !Reserved.Contains(Next.Text));
@@ -39,10 +43,10 @@ internal sealed class Tokens(string text)
         return _ahead[distance];
     }
 
-    /// <summary>The text from a place to the end of what was taken.</summary>
+    /// <summary>Returns the source text from an offset to the end of the last consumed token.</summary>
     public string Since(int at) => text[at..End];
 
-    /// <summary>Whether a keyword or a sign comes.</summary>
+    /// <summary>Whether the token at the given lookahead distance is this keyword or symbol.</summary>
     public bool Is(string word, int distance = 0) => Peek(distance) is { Kind: TokenKind.Word or TokenKind.Sign } token && token.Text == word;
 
     public Token Take()
@@ -53,7 +57,7 @@ internal sealed class Tokens(string text)
         return token;
     }
 
-    /// <summary>Takes all of these keywords and signs, or none.</summary>
+    /// <summary>Consumes a sequence of keywords and symbols if all of them match, and otherwise nothing.</summary>
     public bool Take(params ReadOnlySpan<string> words)
     {
         for (int distance = 0; distance < words.Length; distance++)
@@ -66,8 +70,9 @@ internal sealed class Tokens(string text)
         return true;
     }
 
-    /// <summary>Takes one of them; null when none comes.</summary>
-    public string? TakeAny(params ReadOnlySpan<string> words) => Next.Kind is TokenKind.Word or TokenKind.Sign && words.Contains(Next.Text) ? Take().Text : null;
+    /// <summary>Consumes and returns the next token if it is one of the given words. Otherwise returns null.</summary>
+    public string? TakeAny(params ReadOnlySpan<string> words) =>
+        Next.Kind is TokenKind.Word or TokenKind.Sign && words.Contains(Next.Text) ? Take().Text : null;
 
     public void Expect(params ReadOnlySpan<string> words)
     {
@@ -80,14 +85,14 @@ internal sealed class Tokens(string text)
 
     public string Name(string what) => IsName ? Take().Text : throw Expected(what);
 
-    /// <summary>A name where reserved words are names too.</summary>
+    /// <summary>Consumes a name in a position where reserved words are also allowed.</summary>
     public string Label(string what) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(what);
 
     public string Text(string what) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(what);
 
     public int Integer(string what) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(what);
 
-    /// <summary>One or more, with commas between them.</summary>
+    /// <summary>Parses a comma-separated list of one or more items.</summary>
     public T[] List<T>(Func<T> read)
     {
         List<T> items = [];
@@ -105,7 +110,7 @@ internal sealed class Tokens(string text)
         return inner;
     }
 
-    /// <summary>Names in parentheses, if a parenthesis comes.</summary>
+    /// <summary>Parses a parenthesized list of column names. Returns null if no parenthesis follows.</summary>
     public string[]? Names() => Is("(") ? InParentheses(() => List(() => Name("the name of a column"))) : null;
 
     public T Nested<T>(Func<T> read)
@@ -117,7 +122,10 @@ internal sealed class Tokens(string text)
         return inner;
     }
 
-    /// <summary>What was read becomes the child of another node. It counts until the <see cref="Nested"/> around it ends.</summary>
+    /// <summary>
+    /// Counts one more nesting level, for when a parsed node becomes the child of a new node. The level counts until
+    /// the enclosing <see cref="Nested"/> call returns.
+    /// </summary>
     public void Deepen()
     {
         if (++_depth > DepthMax)
@@ -125,9 +133,17 @@ internal sealed class Tokens(string text)
     }
 
     public SqlException Expected(string what) =>
-        new(SqlState.Syntax, Next.Kind == TokenKind.End ? "syntax error at end of input" : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At) { Hint = $"Expected {what}." };
+        new(SqlState.Syntax, Next.Kind == TokenKind.End
+            ? "syntax error at end of input"
+            : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At)
+        {
+            Hint = $"Expected {what}."
+        };
 
-    /// <summary>A no-break space counts as a letter, which would cause an error about words that look right.</summary>
+    /// <summary>
+    /// Rejects non-ASCII spaces in a word. The lexer treats a no-break space as a letter, which would otherwise cause a
+    /// confusing error about a statement that looks correct.
+    /// </summary>
     private static Token Checked(Token token)
     {
         for (int place = 0; token.Kind == TokenKind.Word && place < token.Text.Length; place++)

@@ -1,11 +1,16 @@
 namespace Torc.Sql.Syntax;
 
-/// <summary>Reads the name of a type. One of several words gets the one word that PostgreSQL has for it.</summary>
+/// <summary>
+/// Parses type names. A name of several words becomes PostgreSQL's internal name, such as <c>float8</c> for <c>double
+/// precision</c>.
+/// </summary>
 internal static class TypeNames
 {
-    /// <summary>As in <c>date '2026-01-31'</c>.</summary>
+    /// <summary>Whether a typed literal such as <c>date '2026-01-31'</c> comes next.</summary>
     public static bool BeginsLiteral(Tokens tokens) =>
-        (tokens.IsName && tokens.Peek(1).Kind == TokenKind.Text) || (tokens.Is("timestamp") && (tokens.Is("with", 1) || tokens.Is("without", 1)) && tokens.Is("time", 2)) || (tokens.Is("double") && tokens.Is("precision", 1));
+        (tokens.IsName && tokens.Peek(1).Kind == TokenKind.Text)
+        || (tokens.Is("timestamp") && (tokens.Is("with", 1) || tokens.Is("without", 1)) && tokens.Is("time", 2))
+        || (tokens.Is("double") && tokens.Is("precision", 1));
 
     /// <summary>In a cast, <c>char</c> without a length means <c>char(1)</c>.</summary>
     public static TypeName ReadOfCast(Tokens tokens)

@@ -1,7 +1,7 @@
 namespace Torc.Sql.Tables;
 
-/// <summary>What one statement has taken, held against its limits.</summary>
-/// <param name="timeoutMs">The host's limit, or the session's own if that is lower.</param>
+/// <summary>Tracks the time, rows and memory that one statement uses, and enforces their limits.</summary>
+/// <param name="timeoutMs">The server's timeout, or the session's statement_timeout if that is lower.</param>
 internal sealed class Budget(ISqlHost host, long timeoutMs)
 {
     private long _startMicros = host.MonotonicMicros;
@@ -9,7 +9,7 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
     private long _replyBytes;
     private long _othersBytes;
 
-    /// <summary>Another thread may look.</summary>
+    /// <summary>The number of rows read so far. Other threads may read this property.</summary>
     public long RowsRead { get; private set; }
 
     public long ElapsedMicros => host.MonotonicMicros - _startMicros;
@@ -21,7 +21,7 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
     /// <summary>The memory that the statement holds while it waits for its client.</summary>
     public long PausedBytes => _heldBytes + _replyBytes;
 
-    /// <summary>It waited for its client, whose time does not count.</summary>
+    /// <summary>Restarts the timeout after a wait for the client, because that wait does not count.</summary>
     public void Resume() => _startMicros = host.MonotonicMicros;
 
     /// <summary>From now on, the statement shares its memory limit with the session's other paused results.</summary>
@@ -59,8 +59,8 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
     }
 
     /// <summary>
-    /// A scan holds one reply of the store at a time. Replies have a limit of their own, so they count only when
-    /// several paused results add up.
+    /// Records the size of a reply from the store, of which a scan holds one at a time. Replies have their own size
+    /// limit, so they count only toward the total of several paused results (open cursors and portals).
     /// </summary>
     public void HoldReply(long bytes)
     {
@@ -68,7 +68,7 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
         CheckShared();
     }
 
-    /// <summary>All that it held was let go.</summary>
+    /// <summary>Records that the statement has released all rows that it held.</summary>
     public void Release() => _heldBytes = 0;
 
     public void CheckShared()

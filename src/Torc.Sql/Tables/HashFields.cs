@@ -3,7 +3,7 @@ using Torc.Search.Documents;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>The fields of a hash in the order of their names, so that equal hashes have equal bytes.</summary>
+/// <summary>Encodes and decodes the fields of a hash, sorted by name so that equal hashes have equal bytes.</summary>
 internal static class HashFields
 {
     public static SortedDictionary<byte[], byte[]> Of(IEnumerable<(byte[] Name, byte[] Value)> pairs)

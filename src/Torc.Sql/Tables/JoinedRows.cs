@@ -16,7 +16,7 @@ internal interface IRowSource
 {
     int Width { get; }
 
-    /// <summary>About how many it has. To ask may cost a call.</summary>
+    /// <summary>The estimated number of rows. Reading this property may send a request to the store.</summary>
     double Rows { get; }
 
     Lookup LookupBy(int[] columns);
@@ -26,13 +26,13 @@ internal interface IRowSource
 }
 
 /// <summary>
-/// SQLite joins by reading the inner table again for each outer row. This asks the store for the rows of the first values, and when that has cost as much as reading all,
-/// it reads all into a table of hashes.
+/// Serves the lookups of SQLite's nested-loop joins, which read the inner table again for each outer row. The first
+/// lookups go to the store. Once they have cost as much as a full scan, all rows are loaded into a hash table.
 /// </summary>
-/// <param name="isAlone">The statement reads no other table, so no estimate decides anything.</param>
+/// <param name="isAlone">Returns true if the statement reads no other table, so that estimates do not matter.</param>
 internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> isAlone) : IRowTable
 {
-    /// <summary>A call of the store costs as much as so many rows of a scan.</summary>
+    /// <summary>The cost of one request to the store, expressed as a number of scanned rows.</summary>
     private const double CallRows = 500;
 
     private const double SmallRowsMax = 20_000, UnknownRows = 1_000;
@@ -74,7 +74,8 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
     }
 
     private bool IsWorthAsking(int[] columns) => ++_reads == 1
-        || (columns.Length > 0 && source.LookupBy(columns) != Lookup.Scan && (_reads * CallRows < source.Rows || source.Rows * 2 * BytesOfRow > budget.BytesLeft));
+        || (columns.Length > 0 && source.LookupBy(columns) != Lookup.Scan
+            && (_reads * CallRows < source.Rows || source.Rows * 2 * BytesOfRow > budget.BytesLeft));
 
     private ReadOnlyMemory<byte> Held(ReadOnlyMemory<byte> piece)
     {

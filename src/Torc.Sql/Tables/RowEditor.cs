@@ -10,21 +10,25 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>Puts values into a document, as its columns read them again. A null is a field that is not there; what is no column stays as it is.</summary>
+/// <summary>
+/// Writes column values into a document (a hash or JSON value), in the form in which scans read them back. A null is
+/// stored by removing the field. Fields that are not columns are left unchanged.
+/// </summary>
 internal static partial class RowEditor
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = JsonValues.DepthMax, AllowDuplicateProperties = false };
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 3 * JsonValues.DepthMax };
 
-    /// <param name="before">Null for a new row.</param>
-    /// <param name="values">Those of the key are only checked.</param>
+    /// <param name="before">The existing document, or null for a new row.</param>
+    /// <param name="values">The new column values. A value of the key column is validated but not stored.</param>
     public static byte[] Edit(Table table, byte[] key, byte[]? before, IReadOnlyList<(TableColumn Column, object? Value)> values)
     {
         if (table.HasIntervals)
             values = [.. values.Select(each => (each.Column, StorageLimits.Normalize(table, each.Column, each.Value)))];
         foreach ((TableColumn column, object? value) in values)
             Check(table, column, value);
-        (TableColumn Column, object? Value)[] fields = [.. values.Where(value => value.Column.Source.Origin == Origin.Field && (before ?? value.Value) is not null)];
+        (TableColumn Column, object? Value)[] fields = [.. values.Where(value =>
+            value.Column.Source.Origin == Origin.Field && (before ?? value.Value) is not null)];
         if (values.FirstOrDefault(static value => value.Column.Source.Origin == Origin.Document) is ({ } whole, var document))
         {
             if (table.Kind == DocumentKind.Hash || document is null)
@@ -40,7 +44,9 @@ internal static partial class RowEditor
     public static void Check(Table table, TableColumn column, object? value)
     {
         if (value is null && column.IsNotNull)
-            throw new SqlException(SqlState.NotNull, $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} violates not-null constraint");
+            throw new SqlException(SqlState.NotNull,
+                $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} "
+                + "violates not-null constraint");
         SqlType item = column.Type.Element ?? column.Type;
         if (value is string text && item is { Family: Family.Text, Length: > 0 }
             && (column.Type.Element is null ? [text] : Arrays.Read(text)).Any(each => IsTooLong(each, item)))
@@ -70,7 +76,7 @@ internal static partial class RowEditor
             else
                 fields[Store.Word(column.Source.Path)] = value as byte[] ?? Store.Word(TextOf(column, value, out _));
         }
-        if (fields.Count == 0) // there is no empty hash
+        if (fields.Count == 0) // a hash cannot be empty, so store the key as a field
             fields[Store.Word(table.Key.Name)] = key[table.Prefix.Length..];
         return HashFields.Write(fields);
     }
@@ -105,12 +111,20 @@ internal static partial class RowEditor
             "cannot write a column because its path leads through a value that is not a JSON object");
 
     private static string[] NamesOf(TableColumn column) => MemberPath().Match(column.Source.Path) is { Success: true } path
-        ? [.. path.Groups["name"].Captures.Select(static name => name.Value[0] switch { '"' => JsonValues.Parse(name.Value).GetString()!, '\'' => name.Value[1..^1], _ => name.Value })]
+        ? [.. path.Groups["name"].Captures.Select(static name => name.Value[0] switch
+        {
+            '"' => JsonValues.Parse(name.Value).GetString()!,
+            '\'' => name.Value[1..^1],
+            _ => name.Value
+        })]
         : throw SqlException.NotSupported(
             $"writing column {SqlException.Quote(column.Name)}, whose path is {column.Source.Path},",
             hint: $"Write {Table.DocumentColumn}, or use JSON.SET.");
 
-    /// <summary>A time is a number of seconds where the index has it, which knows no other ranges.</summary>
+    /// <summary>
+    /// Returns the stored text of a value. An indexed date or timestamp is stored as Unix seconds, because indexes
+    /// support range queries only on numbers.
+    /// </summary>
     public static string TextOf(TableColumn column, object value, out bool isString)
     {
         SqlType type = column.Type;

@@ -8,20 +8,30 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>Columns from a look at some documents: their fields by name, each with the narrowest type that fits all its values. The most common kind of key is the table's.</summary>
+/// <summary>
+/// Infers the columns of a table from a sample of its documents. Each field becomes a column with the narrowest type
+/// that fits all sampled values. The table uses the most common key type (hash, JSON or string).
+/// </summary>
 internal static partial class Sample
 {
     private const int DocumentsMax = 200;
 
-    public static RowScan Scan { get; } = new([new RowColumn(Origin.Kind, Reading.Integer), new RowColumn(Origin.Document, Reading.Text)], Shown: 2) { Limit = DocumentsMax };
+    public static RowScan Scan { get; } =
+        new([new RowColumn(Origin.Kind, Reading.Integer), new RowColumn(Origin.Document, Reading.Text)], Shown: 2)
+        {
+            Limit = DocumentsMax
+        };
 
-    /// <summary>Null when the prefix has no key.</summary>
+    /// <summary>Infers a table from the results of <see cref="Scan"/>. Returns null if no key has the prefix.</summary>
     public static Table? Look(string name, byte[] prefix, IEnumerable<ReadOnlyMemory<byte>> pieces)
     {
-        if (pieces.SelectMany(Documents).Take(DocumentsMax).GroupBy(static document => document.Kind, static document => document.Object).MaxBy(static kind => kind.Count()) is not { } common)
+        if (pieces.SelectMany(Documents).Take(DocumentsMax)
+            .GroupBy(static document => document.Kind, static document => document.Object)
+            .MaxBy(static kind => kind.Count()) is not { } common)
             return null;
         if (common.Key != DocumentKind.Hash && common.Count(static document => document is null) * 2 > common.Count())
-            return new Table(name, prefix, common.Key, [TableColumn.Of("value", common.Key == DocumentKind.Json ? SqlType.Jsonb : SqlType.Text, Origin.Document)]);
+            return new Table(name, prefix, common.Key, [TableColumn.Of(
+                "value", common.Key == DocumentKind.Json ? SqlType.Jsonb : SqlType.Text, Origin.Document)]);
         bool isHash = common.Key == DocumentKind.Hash;
         return new Table(name, prefix, common.Key, [.. common.OfType<JsonElement>().SelectMany(static document => document.EnumerateObject())
             .GroupBy(static field => field.Name, static field => field.Value)
@@ -29,7 +39,7 @@ internal static partial class Sample
             .Select(field => ColumnOf(field.Key, [.. field], isHash))]);
     }
 
-    /// <summary>The JSONPath of a member of the root.</summary>
+    /// <summary>Returns the JSONPath of a top-level member.</summary>
     public static string PathOf(string name) => PlainName().IsMatch(name) ? "$." + name : $"$[{JsonValues.Quote(name)}]";
 
     private static TableColumn ColumnOf(string field, JsonElement[] values, bool isOfHash)
@@ -79,7 +89,10 @@ internal static partial class Sample
 
     private static SqlType Common(SqlType[] types) => types is [var only] ? only : types.Contains(SqlType.Jsonb) ? SqlType.Jsonb : SqlType.Text;
 
-    /// <summary>A postal code with a leading zero is none, nor is an id that is too long to be kept exactly.</summary>
+    /// <summary>
+    /// Matches text that should be treated as a number. It excludes leading zeros, as in postal codes, and IDs that are
+    /// too long to represent exactly.
+    /// </summary>
     [GeneratedRegex(@"^-?(0|[1-9][0-9]{0,17})(\.[0-9]+)?\z")]
     private static partial Regex PlainNumber();
 

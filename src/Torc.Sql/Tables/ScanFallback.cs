@@ -6,15 +6,17 @@ using Torc.Search.Rows;
 namespace Torc.Sql.Tables;
 
 /// <summary>
-/// Runs a scan below cluster level 7, where a shard may not know decimals or type checks, and may hide the overflow of
-/// a floating-point sum. The shards apply only the filters that are safe and return the stored values, and this node
-/// runs the scan on each of their replies.
+/// Runs a scan below cluster level 7, when some nodes may run an older release. Their shards may not support decimals
+/// or type checks, and may hide the overflow of a floating-point sum. The shards therefore apply only the safe filters
+/// and return the stored values, and this node runs the full scan on each of their replies.
 /// </summary>
 internal sealed class ScanFallback(RowScan scan)
 {
     private static readonly RowColumn WholeDocument = new(Origin.Document, Reading.Text);
 
-    /// <summary>What the shards return after the key: a JSON document, or the needed parts of a hash.</summary>
+    /// <summary>
+    /// The columns that shards return after the key: a JSON document, or the needed fields of a hash.
+    /// </summary>
     private readonly RowColumn[] _stored = scan.Kind != DocumentKind.Hash ? [WholeDocument] :
     [
         .. scan.Columns.Where(static column => column.Origin is Origin.Field or Origin.Document)
@@ -56,7 +58,10 @@ internal sealed class ScanFallback(RowScan scan)
         return TableReader.Sift(scan, documents);
     }
 
-    /// <summary>Any value can be read as text, but a change also refuses a string that is not valid JSON.</summary>
+    /// <summary>
+    /// Whether a column needs a type check. Text columns accept any value, except that a data-modifying statement
+    /// rejects a string key whose value is not valid JSON.
+    /// </summary>
     private static bool IsChecked(RowScan scan, RowColumn column) =>
         scan.Checks != TypeChecks.None && column.Origin == Origin.Field
         && (column.Reading is not (Reading.Text or Reading.Json or Reading.Bytes)

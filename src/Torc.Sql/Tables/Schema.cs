@@ -4,20 +4,25 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>The tables of a session. Each statement asks the node for its indexes again; a look at the documents of a prefix is kept for a while.</summary>
+/// <summary>
+/// The tables that a session can see. Index definitions are fetched again for each statement. Tables that were inferred
+/// by sampling the documents of a key prefix are cached for a short time.
+/// </summary>
 internal sealed class Schema(ISqlHost host, Store store)
 {
     private const long LookLifeMicros = 30_000_000;
     private const int LooksMax = 256;
 
-    /// <summary>Of one shard's answer. More is asked for in smaller ranges of partitions.</summary>
+    /// <summary>
+    /// The size limits of one shard's reply. A scan that exceeds them is retried on fewer partitions.
+    /// </summary>
     private const int ReplyBytesMax = 4 << 20, PartitionBytesMax = 32 << 20, RangeDivisor = 8;
 
     private readonly Dictionary<string, (Table Table, long AtMicros)> _looks = [];
-    private Dictionary<(long Birth, int Length), Table> _decoded = [];
+    private Dictionary<(long Birth, int Length), Table> _decoded = []; // Birth is the index's unique ID
     private List<Table>? _indexed;
 
-    /// <summary>Those that have an index, and that the user may read.</summary>
+    /// <summary>The tables that are backed by an index and that the user may read.</summary>
     public IReadOnlyList<Table> Tables => _indexed ?? Load();
 
     public int Partitions
@@ -31,12 +36,15 @@ internal sealed class Schema(ISqlHost host, Store store)
         private set;
     }
 
-    /// <summary>A statement begins.</summary>
+    /// <summary>Invalidates the list of indexes. Called at the start of each statement.</summary>
     public void Refresh() => _indexed = null;
 
     public Table? FindIndexed(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
-    /// <summary>An index of that name; or the prefix that the name is, with a colon behind it if it ends with a letter or a digit; or else series.</summary>
+    /// <summary>
+    /// Resolves a table name. It tries an index of that name, then the name as a key prefix (with a colon appended if
+    /// it ends in a letter or digit), and finally time series.
+    /// </summary>
     public Table? Find(string name, Budget budget)
     {
         if (FindIndexed(name) is { } indexed)
@@ -51,7 +59,10 @@ internal sealed class Schema(ISqlHost host, Store store)
         return table;
     }
 
-    /// <summary>Pieces of rows. Only one reply is held at a time, so a table may be larger than memory.</summary>
+    /// <summary>
+    /// Scans a table and returns buffers of encoded rows. Only one reply is held at a time, so a table may be larger
+    /// than memory.
+    /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Scan(IndexDefinition? index, byte[] prefix, RowScan scan, Budget budget, Action<long> onRead)
     {
         for (int first = 0, end = Partitions, range = end; first < end;)
@@ -96,7 +107,10 @@ internal sealed class Schema(ISqlHost host, Store store)
         }
     }
 
-    /// <summary>A definition only grows, so its length tells its revisions apart.</summary>
+    /// <summary>
+    /// Fetches the index definitions, and decodes those that have changed. A definition can only grow, so its length
+    /// identifies its revision.
+    /// </summary>
     private List<Table> Load()
     {
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
@@ -104,7 +118,8 @@ internal sealed class Schema(ISqlHost host, Store store)
         store.HasLevel7 = reply[^1].Integer != 0;
         _decoded = reply.Skip(1).SkipLast(1).Chunk(2).ToDictionary(
             static index => (index[0].Integer, index[1].Bytes.Length),
-            index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length)) ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
+            index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length))
+                ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
         foreach (Table table in _decoded.Values)
             table.HasOldReaders = !store.HasLevel7;
         return _indexed = [.. _decoded.Values];

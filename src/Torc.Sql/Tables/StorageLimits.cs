@@ -10,8 +10,9 @@ namespace Torc.Sql.Tables;
 internal static class StorageLimits
 {
     /// <summary>
-    /// Earlier releases read and index an interval as a number, so where they matter, 36 hours are stored as the equal
-    /// interval of 1 day and 12 hours. Any other value is returned unchanged.
+    /// Normalizes an interval if an earlier release may read it or has indexed its column, because those releases treat
+    /// an interval as a single number. For example, 36 hours becomes the equal interval of 1 day and 12 hours. Any
+    /// other value is returned unchanged.
     /// </summary>
     public static object? Normalize(Table table, TableColumn column, object? value)
     {
@@ -39,7 +40,7 @@ internal static class StorageLimits
             return;
         string text = RowEditor.TextOf(column, value, out bool isString);
         if (isIndexedNumber)
-            Numbers.ParseReal(text, SqlType.Float8); // the index needs a double, and this throws if there is none
+            Numbers.ParseReal(text, SqlType.Float8); // throws if the value is out of range for the index's doubles
         if (mayBeRounded && !isString && NumbersIn(JsonValues.Parse(text)).FirstOrDefault(IsRounded) is { } rounded)
         {
             throw new SqlException(SqlState.OutOfRange,
@@ -68,7 +69,9 @@ internal static class StorageLimits
         _ => [],
     };
 
-    /// <summary>The JSON type keeps a number as a 64-bit integer or as a double.</summary>
+    /// <summary>
+    /// Whether the JSON type would round the number, which it stores as a 64-bit integer or a double.
+    /// </summary>
     private static bool IsRounded(string number)
     {
         if (long.TryParse(number, CultureInfo.InvariantCulture, out _)

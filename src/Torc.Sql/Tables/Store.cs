@@ -7,9 +7,11 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>What a key holds, as a table of one kind sees it.</summary>
-/// <param name="Bytes">Of a <see cref="Document"/>; those of a hash have its fields in order. Null: there is none.</param>
-/// <param name="IsForeign">The key has a value of another kind.</param>
+/// <summary>The value of a key, as read by a table that expects one type (hash, JSON or string).</summary>
+/// <param name="Bytes">
+/// The encoded <see cref="Document"/>, or null if there is none. A hash's fields are sorted.
+/// </param>
+/// <param name="IsForeign">Whether the key holds a value of a different type.</param>
 internal readonly record struct Stored(byte[]? Bytes, bool IsForeign = false)
 {
     public static Document View(DocumentKind kind, byte[] bytes) => kind == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
@@ -17,7 +19,10 @@ internal readonly record struct Stored(byte[]? Bytes, bool IsForeign = false)
     public bool Is(byte[]? other) => !IsForeign && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
 }
 
-/// <summary>The commands that SQL sends, and their errors in PostgreSQL's codes. They are judged by the user's rights as those of any client.</summary>
+/// <summary>
+/// Sends the SQL engine's commands to the store, and translates their errors to PostgreSQL's codes. The commands are
+/// subject to the user's ACL rules, like those of any other client.
+/// </summary>
 internal sealed class Store(ISqlHost host)
 {
     private const int KeptBytesMax = 64 << 10;
@@ -25,7 +30,10 @@ internal sealed class Store(ISqlHost host)
     private readonly ByteWriter _commands = new();
     private int _count;
 
-    /// <summary>All shards can read decimals and check types. The schema sets this for each statement.</summary>
+    /// <summary>
+    /// Whether the cluster is at feature level 7, at which all shards support decimals and type checks. The schema sets
+    /// this for each statement.
+    /// </summary>
     public bool HasLevel7 { get; set; }
 
     public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
@@ -37,7 +45,9 @@ internal sealed class Store(ISqlHost host)
             ?? (error.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
         error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error);
 
-    /// <param name="error">Starts with <see cref="Misfits.ErrorStart"/>.</param>
+    /// <param name="error">
+    /// The store's error about a value that does not fit its column. It starts with <see cref="Misfits.ErrorStart"/>.
+    /// </param>
     public static SqlException Misfit(string error) => new(SqlState.BadText, error["ERR ".Length..])
     {
         Hint = $"Correct the value, read it as text with {Table.DocumentColumn} ->> 'field', "
@@ -50,10 +60,11 @@ internal sealed class Store(ISqlHost host)
             return new Stored(null, IsForeign: true);
         if (Checked(reply).Kind != RespKind.Array)
             return new Stored(reply.IsNull ? null : reply.Bytes.ToArray());
-        return new Stored(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(reply.Items.Chunk(2).Select(static pair => (pair[0].Bytes.ToArray(), pair[1].Bytes.ToArray())))));
+        return new Stored(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(
+            reply.Items.Chunk(2).Select(static pair => (pair[0].Bytes.ToArray(), pair[1].Bytes.ToArray())))));
     }
 
-    /// <summary>Adds a command to those that the next <see cref="Send"/> sends.</summary>
+    /// <summary>Queues a command for the next <see cref="Send"/>.</summary>
     public void Add(string command, params IEnumerable<byte[]> arguments)
     {
         byte[][] words = [Word(command), .. arguments];
@@ -65,7 +76,7 @@ internal sealed class Store(ISqlHost host)
 
     public void AddRead(DocumentKind kind, byte[] key) => Add(kind switch { DocumentKind.Hash => "HGETALL", DocumentKind.Json => "JSON.GET", _ => "GET" }, key);
 
-    /// <summary>Errors are among the replies.</summary>
+    /// <summary>Sends the queued commands and returns their replies. Error replies are returned, not thrown.</summary>
     public RespValue[] Send()
     {
         try
@@ -106,7 +117,10 @@ internal sealed class Store(ISqlHost host)
             reply.IsError && SqlState.OfStoreError(reply.Text) == SqlState.NoPrivilege;
     }
 
-    /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
+    /// <summary>
+    /// Scans a range of partitions. Returns the partial results, each with the number of rows read, or null if they are
+    /// too large for one reply.
+    /// </summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
         if (!HasLevel7 && ScanFallback.IsNeeded(scan))
@@ -117,7 +131,8 @@ internal sealed class Store(ISqlHost host)
         }
         scan = HasLevel7 ? scan : scan with { Checks = TypeChecks.None };
         budget.Check();
-        Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name), scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
+        Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name),
+            scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];
         budget.Check();
         if (reply.IsError && reply.Text == RowScan.TooMuch)

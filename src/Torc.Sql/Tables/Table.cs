@@ -9,10 +9,10 @@ namespace Torc.Sql.Tables;
 
 internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
 {
-    /// <summary>It is not among the columns of *.</summary>
+    /// <summary>Whether <c>SELECT *</c> omits the column.</summary>
     public bool IsHidden { get; init; }
 
-    /// <summary>Null: CREATE TABLE did not make it.</summary>
+    /// <summary>The column's declaration, or null if the column was not defined by CREATE TABLE.</summary>
     public ColumnDeclaration? Declaration { get; init; }
 
     /// <summary>Whether the table's index holds each value as a double.</summary>
@@ -21,7 +21,7 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Whether the type is numeric only because the sampled texts looked like numbers.</summary>
     public bool IsGuessedFromText { get; init; }
 
-    /// <summary>The sampled texts were all integers, or padded to the same decimal places like prices.</summary>
+    /// <summary>Whether the sampled values were all integers, or all padded to the same scale, as prices are.</summary>
     public bool HasFixedFormat { get; init; }
 
     public bool IsKey => Source.Origin == Origin.Key;
@@ -42,7 +42,7 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     { Scale = type.Family == Family.Numeric ? type.Scale : null });
 }
 
-/// <summary>Which series a table has the samples of.</summary>
+/// <summary>Whether a table shows the samples of one time series, of all series with a prefix, or of none.</summary>
 internal enum SeriesScope
 {
     None,
@@ -50,18 +50,24 @@ internal enum SeriesScope
     Prefix,
 }
 
-/// <summary>The keys of a prefix that are of one kind, and the columns by which SQL sees them.</summary>
+/// <summary>An SQL table: the keys of one type (hash, JSON or string) under a prefix, and their columns.</summary>
 internal sealed class Table
 {
     public const string DocumentColumn = "_document";
 
-    /// <summary>As bytes. It names a row within a statement, and is no column that a user can name.</summary>
+    /// <summary>
+    /// An internal column with the full key as bytes. It identifies a row within a statement, and users cannot refer to
+    /// it.
+    /// </summary>
     public static readonly TableColumn WholeKey = TableColumn.Of("the key", SqlType.Bytes, Origin.WholeKey);
 
-    /// <summary>PostgreSQL numbers what users make from here on. A table takes a number for its key's index and one for its constraint, too.</summary>
+    /// <summary>
+    /// PostgreSQL's first OID for user objects, and the OIDs reserved for each table, which include those of its
+    /// indexes and its primary key constraint.
+    /// </summary>
     private const long FirstOid = 16_384, OidsOfTable = 4;
 
-    /// <param name="fields">The key is put in front, unless one of them is the key.</param>
+    /// <param name="fields">The columns. A key column is prepended if none of them is the key.</param>
     public Table(string name, byte[] prefix, DocumentKind kind, IReadOnlyList<TableColumn> fields)
     {
         (Name, Prefix, Kind) = (name, prefix, kind);
@@ -69,17 +75,24 @@ internal sealed class Table
         HasIntervals = fields.Any(static column => (column.Type.Element ?? column.Type).Family == Family.Interval);
         List<TableColumn> columns = [.. fields];
         if (!columns.Exists(static column => column.IsKey))
-            columns.Insert(0, TableColumn.Of(columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with { IsHidden = IsDeclared });
+            columns.Insert(0, TableColumn.Of(
+                columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with
+            {
+                IsHidden = IsDeclared
+            });
         if (!columns.Exists(static column => column.Name == DocumentColumn || column.Source.Origin == Origin.Document))
             columns.Add(TableColumn.Of(DocumentColumn, SqlType.Jsonb, Origin.Document) with { IsHidden = true });
         (Columns, Key) = (columns, columns.First(static column => column.IsKey));
     }
 
-    private Table(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => (Name, Prefix, Kind, Series, Columns, Key) = (name, prefix, DocumentKind.Hash, series, columns, columns[0]);
+    private Table(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) =>
+        (Name, Prefix, Kind, Series, Columns, Key) = (name, prefix, DocumentKind.Hash, series, columns, columns[0]);
 
     public string Name { get; }
 
-    /// <summary>Not none: its rows are samples, and no keys (<see cref="SeriesRows"/>).</summary>
+    /// <summary>
+    /// Unless this is None, the rows are time series samples instead of keys (<see cref="SeriesRows"/>).
+    /// </summary>
     public SeriesScope Series { get; }
 
     public byte[] Prefix { get; }
@@ -96,24 +109,26 @@ internal sealed class Table
 
     public bool HasIntervals { get; }
 
-    /// <summary>Null: its columns come from a look at its documents.</summary>
+    /// <summary>The index that defines the table, or null if the columns were inferred by sampling documents.</summary>
     public IndexDefinition? Index { get; private init; }
 
-    /// <summary>The open transaction has created the table, so the store does not have its index yet.</summary>
+    /// <summary>
+    /// Whether the open transaction created the table, so that the store does not have its index yet.
+    /// </summary>
     public bool IsUncommitted { get; private init; }
 
-    /// <summary>The cluster is below level 7, so nodes of an earlier release may read its rows.</summary>
+    /// <summary>Whether the cluster is below level 7, so that nodes of an earlier release may read the rows.</summary>
     public bool HasOldReaders { get; set; }
 
-    /// <summary>The index that scans use. Null: they read all keys of the prefix.</summary>
+    /// <summary>The index that scans use, or null if they must read all keys with the prefix.</summary>
     public IndexDefinition? StoredIndex => IsUncommitted ? null : Index;
 
     public long Oid { get; private init; }
 
-    /// <summary>The key that counts the numbers of a serial column.</summary>
+    /// <summary>The key of the counter that generates the values of a serial column.</summary>
     public byte[] Counter => [.. Prefix, .. "#serial"u8];
 
-    /// <param name="birth">No other index has had it.</param>
+    /// <param name="birth">The unique ID that the index received when it was created. It is never reused.</param>
     public static Table Of(IndexDefinition index, long birth, bool isUncommitted = false) =>
         new(index.Name, index.Prefixes is [var only] ? only : [], index.On, ColumnsOf(index))
         {
@@ -140,7 +155,7 @@ internal sealed class Table
     /// <summary>Whether a key can be a row of both tables.</summary>
     public bool Overlaps(Table other) => Prefix.StartsWith(other.Prefix) || other.Prefix.StartsWith(Prefix);
 
-    /// <summary>Of the row that has this value in its key column; null when no row can.</summary>
+    /// <summary>Returns the store key for a value of the key column, or null if no row can have that value.</summary>
     public byte[]? KeyOf(in Cell value) => (value.Kind == CellKind.Real ? Cell.OfNumber(value.Real) : value) switch
     {
         { Kind: CellKind.Integer } whole => [.. Prefix, .. Encoding.ASCII.GetBytes(whole.Integer.ToString(CultureInfo.InvariantCulture))],
@@ -159,11 +174,16 @@ internal sealed class Table
         try
         {
             if (field.Declaration is { } text && DefinitionParser.Parse(text) is var declared)
-                return TableColumn.Of(field.Name, SqlType.Of(declared.Type), declared.IsKey ? Origin.Key : Origin.Field, declared.IsKey ? "" : field.Path.Text) with { Declaration = declared };
+                return TableColumn.Of(field.Name, SqlType.Of(declared.Type),
+                    declared.IsKey ? Origin.Key : Origin.Field, declared.IsKey ? "" : field.Path.Text) with
+                {
+                    Declaration = declared
+                };
         }
         catch (SqlException)
         {
-            // FT.CREATE takes any text behind SQLTYPE. One that is no declaration must not hide all other tables.
+            // FT.CREATE accepts any text after SQLTYPE. An invalid declaration is ignored, so that it does not prevent
+            // all other tables from loading.
         }
         return TableColumn.Of(field.Name, field.Type == FieldType.Numeric ? SqlType.Numeric : SqlType.Text, Origin.Field, field.Path.Text);
     }

@@ -4,18 +4,19 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>A condition that the rows of a table are read with.</summary>
+/// <summary>A filter on one column that is pushed down into the read of a table.</summary>
 internal sealed record Condition(TableColumn Column, Comparison Comparison, IReadOnlyCollection<byte[]> Values);
 
 /// <summary>
-/// One place where a statement reads a table. The binder tells it what is wanted of the rows; it has that done by the shards, or reads the rows by their keys and does it here.
-/// Rows that the transaction has changed are left out of a scan, and added here.
+/// Reads the rows for one table reference in a statement. The binder sets the columns, filters, aggregates, order and
+/// limit. The reader pushes them down to the shards, or fetches rows by key and applies them locally. Rows that the
+/// open transaction has modified are excluded from the shards' scan and added locally.
 /// </summary>
 internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
 {
     private const int KeysAtOnce = 500, BytesOfEntry = 100, SamplesAssumed = 1_000_000;
 
-    /// <summary>So many times more partitions than are counted for an estimate.</summary>
+    /// <summary>Row estimates count the rows in one out of this many partitions.</summary>
     private const int EstimateDivisor = 32;
 
     private static readonly TableColumn AnyCell = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
@@ -29,33 +30,40 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     public List<Condition> Conditions { get; } = [];
 
-    /// <summary>With any, a row stands for a group, and has these behind its shown columns.</summary>
+    /// <summary>
+    /// The pushed-down aggregates. If there are any, each row represents a group, and the aggregates follow its output
+    /// columns.
+    /// </summary>
     public List<(Summing Summing, TableColumn? Column)> Sums { get; } = [];
 
     public List<RowOrder> Order { get; } = [];
 
     public long Limit { get; set; } = long.MaxValue;
 
-    /// <summary>Not null: whole documents are read, and kept here by key. The statement is to change them.</summary>
+    /// <summary>
+    /// The full documents read so far, by key, if the statement modifies or locks them. Otherwise null.
+    /// </summary>
     public Dictionary<byte[], byte[]>? Documents { get; private set; }
 
-    /// <summary>Not null: it shows these, and nothing of the store.</summary>
+    /// <summary>If set, the reader returns these documents instead of reading the store.</summary>
     public IEnumerable<(byte[] Key, byte[] Document)>? Given { get; set; }
 
-    /// <summary>The statement changes data, so it must not take a value of the wrong type for a null.</summary>
+    /// <summary>
+    /// Whether the statement modifies data, so that a value of the wrong type must not be read as null.
+    /// </summary>
     public bool IsForChange { get; init; }
 
     public long RowsRead { get; private set; }
 
-    /// <summary>How it went about its reads, for EXPLAIN.</summary>
+    /// <summary>Descriptions of the access paths that were used, for EXPLAIN.</summary>
     public SortedSet<string> Ways { get; } = new(StringComparer.Ordinal);
 
     public int Width => Math.Max(_shown.Count + Sums.Count, 1);
 
-    /// <summary>Groups may be as many.</summary>
+    /// <summary>The estimated number of rows, which is also an upper estimate of the number of groups.</summary>
     public double Rows => _rows ??= Count();
 
-    /// <summary>The place of a column in the rows.</summary>
+    /// <summary>Adds a column to the output if it is not there yet, and returns its position in the rows.</summary>
     public int Show(TableColumn column)
     {
         if (!_shown.Contains(column))
@@ -67,7 +75,9 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     public Lookup LookupBy(int[] columns) => Given is not null || Sums.Count > 0 ? Lookup.Scan
         : columns.Any(place => IsKey(_shown[place])) ? Lookup.Key
-        : columns.Any(place => IsIndexed(new Condition(_shown[place], Comparison.In, [_shown[place].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()]))) ? Lookup.Index
+        : columns.Any(place => IsIndexed(new Condition(_shown[place], Comparison.In,
+            [_shown[place].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()])))
+            ? Lookup.Index
         : Lookup.Scan;
 
     public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
@@ -84,11 +94,15 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         PendingRow[] pending = [.. transaction.Rows.Where(row => table.Covers(row.Key))];
         if (pending.Length > 0)
             conditions.Add(new Condition(Table.WholeKey, Comparison.NotIn, [.. pending.Select(static row => Cell.OfBytes(row.Key).Encode())]));
-        IEnumerable<ReadOnlyMemory<byte>> stored = Documents is not null ? Fetch(scan, Keys(conditions)) : Scan(pending.Length == 0 ? scan : ScanOf([.. _shown.DefaultIfEmpty(AnyCell).Take(scan.Shown)], conditions, isWhole: true));
+        IEnumerable<ReadOnlyMemory<byte>> stored = Documents is not null
+            ? Fetch(scan, Keys(conditions))
+            : Scan(pending.Length == 0
+                ? scan
+                : ScanOf([.. _shown.DefaultIfEmpty(AnyCell).Take(scan.Shown)], conditions, isWhole: true));
         return pending.Length == 0 ? stored : stored.Concat(Fetch(scan, pending.Select(static row => row.Key)));
     }
 
-    /// <summary>Of the stored rows that meet the conditions.</summary>
+    /// <summary>Returns the keys of the stored rows that meet the conditions.</summary>
     public IEnumerable<byte[]> Keys(List<Condition> conditions) =>
         Scan(ScanOf([Table.WholeKey], conditions, isWhole: false)).SelectMany(KeysIn);
 
@@ -109,7 +123,10 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
                 + string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())
         : $"all rows of index {table.StoredIndex.Name}";
 
-    /// <summary>An index that leaves keys out has to be asked whether it has one.</summary>
+    /// <summary>
+    /// Whether rows can be fetched directly by this column. If the table's index excludes some keys of its prefix, a
+    /// lookup must use the index, because an existing key may not be a row.
+    /// </summary>
     private bool IsKey(TableColumn column) => column == Table.WholeKey || (column.IsKey && table.Index is not { IsChoosy: true });
 
     private bool IsByKey(Condition condition) => condition.Comparison == Comparison.In && IsKey(condition.Column);
@@ -119,10 +136,12 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
             index, condition.Column.Source, RowFilter.Of(0, condition.Comparison, condition.Values));
 
     private IEnumerable<byte[]>? KeysOf(List<Condition> conditions) => conditions.Where(IsByKey).MinBy(static condition => condition.Values.Count) is { } byKey
-        ? byKey.Values.Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.At(value)) : Cell.At(value).Bytes.ToArray()).OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
+        ? byKey.Values
+            .Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.At(value)) : Cell.At(value).Bytes.ToArray())
+            .OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
         : null;
 
-    /// <param name="isWhole">With sums, order and limit.</param>
+    /// <param name="isWhole">Whether to include the aggregates, order and limit as well as the filters.</param>
     private RowScan ScanOf(IReadOnlyList<TableColumn> shown, List<Condition> conditions, bool isWhole)
     {
         List<TableColumn> columns = [.. shown];
@@ -133,7 +152,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
             return columns.IndexOf(column);
         }
         List<RowFilter> filters = [.. conditions.Select(condition => RowFilter.Of(PlaceOf(condition.Column), condition.Comparison, condition.Values))];
-        if (table.Key.Source.Reading != Reading.Text) // user:7:cart is no row of a table whose keys are numbers
+        if (table.Key.Source.Reading != Reading.Text) // a table with integer keys excludes keys such as user:7:cart
             filters.Add(new RowFilter(PlaceOf(table.Key), Comparison.IsNotNull, []));
         RowSum[] sums = isWhole ? [.. Sums.Select(sum => new RowSum(sum.Summing, sum.Column is null ? 0 : PlaceOf(sum.Column)))] : [];
         return new RowScan([.. columns.Select(static column => column.Source)], shown.Count)
@@ -199,7 +218,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         return rows.Written.ToArray();
     }
 
-    /// <summary>Keys are spread evenly, so a few partitions tell of all.</summary>
+    /// <summary>Estimates the row count from a few partitions, which works because keys are spread evenly.</summary>
     private double Count()
     {
         if (Given is not null || KeysOf(Conditions) is not null)

@@ -1,5 +1,6 @@
-// Rows that a session has changed and the store has not got yet. Nothing is locked. A commit watches their keys, reads them again, and writes them in one unit
-// (docs/internals/transactions.md) if each is as it was read. So no update is lost, and others see all of a commit or nothing.
+// Buffers the rows that a session has modified until it commits, without taking locks. The commit watches their keys,
+// reads them again, and writes them in one MULTI/EXEC transaction (docs/internals/transactions.md) if none has changed
+// since it was first read. So no update is lost, and other clients see either all of a commit or none of it.
 
 using Torc.Base;
 using Torc.Protocols.Resp;
@@ -7,9 +8,14 @@ using Torc.Search.Definitions;
 
 namespace Torc.Sql.Tables;
 
-/// <param name="Before">As it was read; null: there was none.</param>
-/// <param name="After">Null: it is deleted. The same array as before: it is only to be unchanged.</param>
-/// <param name="IsReplaced">It was deleted in between, and its expiry with it.</param>
+/// <param name="Before">The document as it was read, or null if the key did not exist.</param>
+/// <param name="After">
+/// The new document, or null to delete the key. If it is the same array as <paramref name="Before"/>, the commit only
+/// checks that the row is unchanged.
+/// </param>
+/// <param name="IsReplaced">
+/// Whether the transaction deleted and recreated the key, which clears its expiry time.
+/// </param>
 internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before, byte[]? After, bool IsReplaced = false)
 {
     /// <summary>The kind of <see cref="Before"/>. It differs if a table of another type reuses a deleted key.</summary>
@@ -18,14 +24,14 @@ internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before,
 
 internal sealed class Transaction(Store store)
 {
-    /// <summary>Of one unit.</summary>
+    /// <summary>The maximum number of rows in one transaction.</summary>
     public const int RowsMax = 10_000;
 
     private Dictionary<byte[], PendingRow> _rows = new(BytesComparer.Instance);
 
     public IReadOnlyCollection<PendingRow> Rows => _rows.Values;
 
-    /// <summary>The keys of a table as this session sees them.</summary>
+    /// <summary>Reads keys as this session sees them, including its uncommitted changes.</summary>
     public Stored[] Read(DocumentKind kind, IReadOnlyList<byte[]> keys)
     {
         foreach (byte[] key in keys.Where(key => !_rows.ContainsKey(key)))
@@ -41,10 +47,13 @@ internal sealed class Transaction(Store store)
         ? earlier with { Kind = row.Kind, After = row.After, IsReplaced = earlier.IsReplaced || earlier.After is null }
         : row;
 
-    /// <summary>Drops all changes but these.</summary>
+    /// <summary>Replaces the buffered changes with the given ones, for a rollback.</summary>
     public void Restore(IEnumerable<PendingRow> rows) => _rows = rows.ToDictionary(static row => row.Key, BytesComparer.Instance);
 
-    /// <summary>Null: all are written. Otherwise none is, and these had changed; which ones may be unknown.</summary>
+    /// <summary>
+    /// Writes the rows atomically, and returns null on success. After a conflict, nothing is written, and it returns
+    /// the conflicting rows, or an empty list if they are unknown.
+    /// </summary>
     public List<PendingRow>? TryWrite(IReadOnlyCollection<PendingRow> rows)
     {
         if (rows.Count == 0)
@@ -59,7 +68,7 @@ internal sealed class Transaction(Store store)
         if (changed.Count > 0)
             return changed;
 
-        // Without the right to begin a unit, the writes behind MULTI would be made one by one.
+        // Wait for MULTI to succeed. If the user lacks permission for it, pipelined writes would run non-atomically.
         store.Call("MULTI");
         foreach (PendingRow row in rows.Where(static row => row.After != row.Before))
             AddWrite(row);
@@ -76,7 +85,9 @@ internal sealed class Transaction(Store store)
         return replies[^1].IsNull ? [] : null;
     }
 
-    /// <summary>Expiry stays, and so do the fields of a hash that are as they were.</summary>
+    /// <summary>
+    /// Queues the commands that write a row. They preserve its expiry time and skip unchanged hash fields.
+    /// </summary>
     private void AddWrite(PendingRow row)
     {
         if (row.Before is not null && (row.After is null || row.IsReplaced))
@@ -93,7 +104,8 @@ internal sealed class Transaction(Store store)
 
     private void AddFields(byte[] key, SortedDictionary<byte[], byte[]> before, SortedDictionary<byte[], byte[]> after)
     {
-        byte[][] set = [.. after.Where(field => !new Stored(field.Value).Is(before.GetValueOrDefault(field.Key))).SelectMany(static field => (byte[][])[field.Key, field.Value])];
+        byte[][] set = [.. after.Where(field => !new Stored(field.Value).Is(before.GetValueOrDefault(field.Key)))
+            .SelectMany(static field => (byte[][])[field.Key, field.Value])];
         byte[][] removed = [.. before.Keys.Where(name => !after.ContainsKey(name))];
         if (set.Length > 0)
             store.Add("HSET", [key, .. set]);

@@ -5,7 +5,9 @@ using System.Text.Json;
 
 namespace Torc.Sql.Values;
 
-/// <summary>Arrays of one dimension. SQLite has them as JSON, which it can make and go through.</summary>
+/// <summary>
+/// One-dimensional arrays. They are represented as JSON text, which SQLite can build and iterate over.
+/// </summary>
 internal static class Arrays
 {
     private static readonly SearchValues<char> NeedQuotes = SearchValues.Create("{},\"\\ \t\r\n");
@@ -30,7 +32,8 @@ internal static class Arrays
         _ => throw SqlException.NotSupported("an array of bytea"),
     })) + "]";
 
-    public static string Format(string json, SqlType element) => "{" + string.Join(',', Read(json).Select(item => item is null ? "NULL" : Quoted(TextForm.Format(item, element)))) + "}";
+    public static string Format(string json, SqlType element) => "{" + string.Join(',',
+        Read(json).Select(item => item is null ? "NULL" : Quoted(TextForm.Format(item, element)))) + "}";
 
     public static string Parse(string text, SqlType element)
     {
@@ -66,7 +69,8 @@ internal static class Arrays
         return null;
     }
 
-    private static string Quoted(string item) => item.Length > 0 && !item.AsSpan().ContainsAny(NeedQuotes) && !item.Equals("null", StringComparison.OrdinalIgnoreCase)
+    private static string Quoted(string item) => item.Length > 0 && !item.AsSpan().ContainsAny(NeedQuotes)
+        && !item.Equals("null", StringComparison.OrdinalIgnoreCase)
         ? item
         : $"\"{item.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 

@@ -3,17 +3,18 @@ using Torc.Search.Rows;
 
 namespace Torc.Sql.Values;
 
-/// <summary>Which types become which, and how.</summary>
+/// <summary>The rules for which casts between types are allowed, and the conversions that implement them.</summary>
 internal static class Casts
 {
-    /// <summary>Without being asked for. PostgreSQL is stricter between types of numbers.</summary>
+    /// <summary>Whether the cast is applied implicitly. PostgreSQL is stricter between numeric types.</summary>
     public static bool IsImplicit(SqlType from, SqlType to) => from.Family == Family.Unknown
         || (from.Family == Family.Array ? to.Element is { } element && IsImplicit(from.Element!, element) : from.Family == to.Family)
         || (from.IsNumber && to.Family is Family.Numeric or Family.Real)
         || (from.Family, to.Family) is (Family.Date, Family.Timestamp);
 
-    /// <summary>For the value of a column.</summary>
-    public static bool IsAssignable(SqlType from, SqlType to) => IsImplicit(from, to) || (from.IsNumber && to.IsNumber) || (from.IsTime && to.IsTime) || to.Family == Family.Text
+    /// <summary>Whether the cast is applied automatically when a value is assigned to a column.</summary>
+    public static bool IsAssignable(SqlType from, SqlType to) => IsImplicit(from, to)
+        || (from.IsNumber && to.IsNumber) || (from.IsTime && to.IsTime) || to.Family == Family.Text
         || (from.Element is { } element && to.Element is not null && IsAssignable(element, to.Element));
 
     public static bool IsPossible(SqlType from, SqlType to) => IsAssignable(from, to) || from.Family == Family.Text
@@ -21,7 +22,7 @@ internal static class Casts
         || (from.Family == Family.Json && (to.IsNumber || to.Family == Family.Boolean))
         || (from.Element is { } element && to.Element is not null && IsPossible(element, to.Element));
 
-    /// <summary>Every value stays what it is.</summary>
+    /// <summary>Whether the cast leaves every value unchanged, so that no conversion is needed.</summary>
     public static bool IsFree(SqlType from, SqlType to) => (from.Family, to.Family) switch
     {
         _ when to is { IsPadded: true, Length: > 0 } => from == to,
@@ -35,7 +36,7 @@ internal static class Casts
         _ => from.Oid == to.Oid,
     };
 
-    /// <summary>The type that all can become without loss; null when there is none.</summary>
+    /// <summary>Returns the type to which all given types convert implicitly, or null if there is none.</summary>
     public static SqlType? Common(IEnumerable<SqlType> types)
     {
         SqlType? common = null;

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Torc.Sql.Values;
 
 /// <summary>
-/// An interval. Months and days are kept apart from the time, because a month has no fixed length and PostgreSQL
-/// shows 24 hours differently from one day. As a value, it is a string of the three numbers.
+/// An interval. Months and days are stored separately from the time, because a month has no fixed length and PostgreSQL
+/// displays 24 hours differently from one day. SQLite holds it as a string of the three numbers.
 /// </summary>
 internal readonly record struct Interval(int Months, int Days, long Micros)
 {

@@ -58,7 +58,10 @@ internal static partial class IntervalText
             .Append(CultureInfo.InvariantCulture, $"{Math.Abs(hours):00}:{clock:mm:ss.FFFFFF}").ToString();
     }
 
-    /// <summary>A number without a unit means days before a clock time, and seconds at the end.</summary>
+    /// <summary>
+    /// Returns the unit of a number. Without an explicit unit, a number means days if a clock time follows it, as in "3
+    /// 04:05", and seconds if it ends the text.
+    /// </summary>
     private static TimeUnit? UnitOf(Capture name, Match match)
     {
         if (match.Value[0] == 'p')
@@ -73,7 +76,8 @@ internal static partial class IntervalText
     }
 
     /// <summary>
-    /// A fraction goes to the next smaller part, except that a fraction of a year is rounded to months.
+    /// Converts a quantity such as 1.5 days. The fraction carries over into smaller units, except that a fraction of a
+    /// year is rounded to whole months.
     /// </summary>
     private static Interval Of(string number, TimeUnit unit)
     {
@@ -101,7 +105,9 @@ internal static partial class IntervalText
             : throw FieldOutOfRange(text);
     }
 
-    /// <summary>Two fields are hours and minutes, or minutes and seconds if there is a fraction.</summary>
+    /// <summary>
+    /// Parses h:m:s. Two fields mean hours and minutes, or minutes and seconds if there is a fraction.
+    /// </summary>
     private static Interval OfClock(string clock, string text)
     {
         string[] fields = clock.TrimStart('+', '-').Split(':');

@@ -4,13 +4,13 @@ using Torc.Search.Json;
 
 namespace Torc.Sql.Values;
 
-/// <summary>Values of json and jsonb, which are their text.</summary>
+/// <summary>Parses and formats json and jsonb values, which are represented as text.</summary>
 internal static class JsonValues
 {
     private static readonly Comparer<byte[]> NameOrder = Comparer<byte[]>.Create(static (one, other) =>
         one.Length != other.Length ? one.Length.CompareTo(other.Length) : one.AsSpan().SequenceCompareTo(other));
 
-    /// <summary>As deep as the store's own documents may be.</summary>
+    /// <summary>The maximum nesting depth, which is the same as for the store's JSON documents.</summary>
     public const int DepthMax = JsonLimits.ReadDepthMax;
 
     public static JsonElement Parse(string json)
@@ -19,7 +19,7 @@ internal static class JsonValues
         {
             var value = JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax });
             if (json.Contains("\\ud", StringComparison.OrdinalIgnoreCase))
-                Normal(value); // half a surrogate pair shows only when its string is read
+                Normal(value); // an unpaired surrogate is detected only when its string is decoded
             return value;
         }
         catch (Exception refusal) when (refusal is JsonException or InvalidOperationException)
@@ -44,7 +44,10 @@ internal static class JsonValues
         return json.Append('"').ToString();
     }
 
-    /// <summary>As jsonb shows it: names once, the shorter first, and a space behind each comma and colon.</summary>
+    /// <summary>
+    /// Formats a value as jsonb does: without duplicate keys, with shorter keys first, and with a space after each
+    /// comma and colon.
+    /// </summary>
     public static string Normal(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Object => $"{{{string.Join(", ", Members(value).Select(static member => $"{Quote(member.Name)}: {Normal(member.Value)}"))}}}",
@@ -58,8 +61,13 @@ internal static class JsonValues
         value.EnumerateObject().Reverse().DistinctBy(static member => member.Name)
             .OrderBy(static member => Encoding.UTF8.GetBytes(member.Name), NameOrder);
 
-    /// <summary>A string without its quotes, and null for null.</summary>
-    public static string? AsText(JsonElement value) => value.ValueKind switch { JsonValueKind.String => value.GetString(), JsonValueKind.Null => null, _ => Normal(value) };
+    /// <summary>Converts a value to SQL text. A string loses its quotes, and a JSON null becomes null.</summary>
+    public static string? AsText(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.String => value.GetString(),
+        JsonValueKind.Null => null,
+        _ => Normal(value)
+    };
 
     public static string Of(object? value, SqlType type) => value is null ? "null" : type.Family switch
     {

@@ -19,7 +19,8 @@ internal static class Numbers
     };
 
     /// <summary>
-    /// Converts a number to a type. Halves of a double round to even, and those of a numeric away from zero.
+    /// Converts a number to a type. When rounding to an integer, ties go to even for a double, and away from zero for a
+    /// numeric.
     /// </summary>
     public static object Fit(object number, SqlType type) => (type.Family, number) switch
     {
@@ -47,7 +48,7 @@ internal static class Numbers
             : RefuseNaN(kept);
     }
 
-    /// <summary>SQLite would turn a NaN into a null.</summary>
+    /// <summary>Throws for NaN, because SQLite would turn it into a null.</summary>
     public static double RefuseNaN(double real) => double.IsNaN(real) ? throw SqlException.NotSupported("NaN") : real;
 
     /// <summary>Returns null if the text is not a number of the type.</summary>
@@ -98,7 +99,8 @@ internal static class Numbers
     }
 
     /// <summary>
-    /// .NET accepts digits that lie exactly halfway to the next large number, and PostgreSQL does not.
+    /// Returns the shortest text that round-trips. For large values, .NET may choose digits that lie exactly halfway
+    /// between two floating-point numbers. PostgreSQL does not, so digits are added in that case.
     /// </summary>
     private static string Shortest<T>(T real)
         where T : IFloatingPointIeee754<T>
@@ -114,20 +116,26 @@ internal static class Numbers
         return text;
     }
 
-    /// <summary>The shortest digits, with an exponent from a size on.</summary>
+    /// <summary>Uses scientific notation if the exponent is below -4 or at least the given threshold.</summary>
     private static string Floating(string shortest, int exponentFrom)
     {
         (string sign, string digits, int exponent) = Split(shortest);
-        return exponent >= -4 && exponent < exponentFrom ? Plain(shortest) : $"{sign}{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{exponent:+00;-00}";
+        return exponent >= -4 && exponent < exponentFrom
+            ? Plain(shortest)
+            : $"{sign}{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{exponent:+00;-00}";
     }
 
     private static string Plain(string shortest)
     {
         (string sign, string digits, int exponent) = Split(shortest);
-        return sign + (exponent < 0 ? $"0.{new string('0', -exponent - 1)}{digits}" : digits.Length > exponent + 1 ? digits.Insert(exponent + 1, ".") : digits.PadRight(exponent + 1, '0'));
+        return sign + (exponent < 0 ? $"0.{new string('0', -exponent - 1)}{digits}"
+            : digits.Length > exponent + 1 ? digits.Insert(exponent + 1, ".")
+            : digits.PadRight(exponent + 1, '0'));
     }
 
-    /// <summary>The exponent is that of the first digit.</summary>
+    /// <summary>
+    /// Splits a number into its sign, its significant digits, and the power of ten of the first digit.
+    /// </summary>
     private static (string Sign, string Digits, int Exponent) Split(string shortest)
     {
         string[] parts = shortest.TrimStart('-').Split('E'), sides = parts[0].Split('.');

@@ -10,7 +10,7 @@ namespace Torc.Sql.Values;
 /// </summary>
 internal enum Family
 {
-    /// <summary>A text in quotes, NULL or a parameter, until its place gives it a type.</summary>
+    /// <summary>A string literal, NULL or parameter whose type has not yet been inferred from its context.</summary>
     Unknown,
     Boolean,
     Integer,
@@ -26,8 +26,8 @@ internal enum Family
     Array,
 }
 
-/// <summary>One of PostgreSQL's types, with the names and numbers by which clients know it.</summary>
-/// <param name="Size">Of its binary form; negative: it varies.</param>
+/// <summary>A PostgreSQL type, with its internal name, its display name and its OIDs.</summary>
+/// <param name="Size">The size of the binary form in bytes, or negative if the size is variable.</param>
 internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid, Family Family, short Size)
 {
     public const int ScaleMax = 100;
@@ -67,7 +67,9 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
         new("name", "name", 19, 1003, Family.Text, 64), new("char", "\"char\"", 18, 1002, Family.Text, 1),
         new("uuid", "uuid", 2950, 2951, Family.Uuid, 16), new("json", "json", 114, 199, Family.Json, -1),
         new("oid", "oid", 26, 1028, Family.Integer, 4), new("regclass", "regclass", 2205, 2210, Family.Integer, 4),
-        new("regtype", "regtype", 2206, 2211, Family.Integer, 4), new("regnamespace", "regnamespace", 4089, 4090, Family.Integer, 4), new("regproc", "regproc", 24, 1008, Family.Integer, 4),
+        new("regtype", "regtype", 2206, 2211, Family.Integer, 4),
+        new("regnamespace", "regnamespace", 4089, 4090, Family.Integer, 4),
+        new("regproc", "regproc", 24, 1008, Family.Integer, 4),
     ];
 
     public static readonly IReadOnlyList<SqlType> All = [.. Plain, .. Plain.Select(static type => type.Array)];
@@ -75,14 +77,15 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     private const int LengthMax = 10 << 20;
 
     private static readonly FrozenDictionary<string, SqlType> ByName = Plain.Select(static type => (type.Name, type))
-        .Concat([("boolean", Boolean), ("smallint", Int2), ("int", Int4), ("integer", Int4), ("bigint", Int8), ("decimal", Numeric), ("real", Float4), ("float", Float8)])
+        .Concat([("boolean", Boolean), ("smallint", Int2), ("int", Int4), ("integer", Int4), ("bigint", Int8),
+            ("decimal", Numeric), ("real", Float4), ("float", Float8)])
         .ToFrozenDictionary(static named => named.Item1, static named => named.Item2);
 
     private static readonly FrozenDictionary<int, SqlType> ByOid = All.ToFrozenDictionary(static type => type.Oid);
 
     public SqlType? Element { get; private init; }
 
-    /// <summary>Letters of a text, or digits of a numeric; 0: any number.</summary>
+    /// <summary>The maximum length of a string or the precision of a numeric, or 0 if it is unlimited.</summary>
     public int Length { get; init; }
 
     /// <summary>The declared decimal places of a numeric, or of the seconds of a timestamp or an interval.</summary>
@@ -109,21 +112,26 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
 
     public bool IsTime => Family is Family.Date or Family.Timestamp;
 
-    /// <summary>A number that is read and shown as the name of what it stands for.</summary>
+    /// <summary>
+    /// Whether this is an OID alias such as <c>regclass</c>, which is read and displayed as an object name.
+    /// </summary>
     public bool IsReference => Family == Family.Integer && Name.StartsWith("reg", StringComparison.Ordinal);
 
-    /// <summary>As the catalogue has length and scale.</summary>
+    /// <summary>The length and scale, encoded as a PostgreSQL type modifier (<c>atttypmod</c>).</summary>
     public int Modifier => Length == 0 ? -1 : 4 + (Family == Family.Numeric ? (Length << 16) | Scale!.Value : Length);
 
     public static SqlType? Find(int oid) => ByOid.GetValueOrDefault(oid);
 
-    /// <summary>By a name in this code; [] makes it an array.</summary>
+    /// <summary>
+    /// Looks up a type name that is hard-coded in Torc's source. The suffix [] selects the array type.
+    /// </summary>
     public static SqlType Named(string name) => name.EndsWith("[]", StringComparison.Ordinal) ? Named(name[..^2]).Array
         : ByName.GetValueOrDefault(name) ?? Vectors.First(vector => vector.Name == name);
 
     public static SqlType Of(TypeName name)
     {
-        SqlType type = ByName.GetValueOrDefault(name.Name) ?? throw new SqlException(SqlState.NoObject, $"type {SqlException.Quote(name.Name)} does not exist", name.At)
+        SqlType type = ByName.GetValueOrDefault(name.Name) ?? throw new SqlException(
+            SqlState.NoObject, $"type {SqlException.Quote(name.Name)} does not exist", name.At)
         {
             Hint = "Supported types are "
                 + string.Join(", ", Plain.Where(static plain => !plain.IsReference).Select(static plain => plain.Name))

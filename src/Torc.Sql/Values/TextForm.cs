@@ -2,13 +2,15 @@ using System.Text;
 
 namespace Torc.Sql.Values;
 
-/// <summary>Values as PostgreSQL writes and reads them in text.</summary>
+/// <summary>Parses and formats values in PostgreSQL's text format.</summary>
 internal static class TextForm
 {
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static string Decode(ReadOnlySpan<byte> bytes) =>
-        System.Text.Unicode.Utf8.IsValid(bytes) ? Strict.GetString(bytes) : throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\"");
+        System.Text.Unicode.Utf8.IsValid(bytes)
+            ? Strict.GetString(bytes)
+            : throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\"");
 
     public static string Format(object value, SqlType type) => type.Family switch
     {
@@ -22,7 +24,7 @@ internal static class TextForm
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,
     };
 
-    /// <summary>A text that is longer than its type allows stays whole.</summary>
+    /// <summary>Parses a value. A string that exceeds the length of its type is not truncated.</summary>
     public static object Parse(string text, SqlType type) => type.Family switch
     {
         Family.Boolean => Truth(text) is bool truth ? (truth ? 1L : 0L) : throw Invalid(text, type),
@@ -44,7 +46,9 @@ internal static class TextForm
         _ => null,
     };
 
-    /// <summary>Where the text has so many code points before it; its length if it has fewer.</summary>
+    /// <summary>
+    /// Returns the UTF-16 offset after the given number of code points, at most the length of the text.
+    /// </summary>
     public static int OffsetOf(string text, long letters)
     {
         int offset = 0;
@@ -71,5 +75,6 @@ internal static class TextForm
         return text.Length % 2 == 0 && text.Skip(2).All(char.IsAsciiHexDigit) ? Convert.FromHexString(text.AsSpan(2)) : null;
     }
 
-    private static SqlException Invalid(string text, SqlType type) => new(SqlState.BadText, $"invalid input syntax for type {type.Title}: {SqlException.Quote(text)}");
+    private static SqlException Invalid(string text, SqlType type) =>
+        new(SqlState.BadText, $"invalid input syntax for type {type.Title}: {SqlException.Quote(text)}");
 }

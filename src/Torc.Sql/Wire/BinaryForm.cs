@@ -6,13 +6,13 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>Values as PostgreSQL sends and receives them in binary.</summary>
+/// <summary>Reads and writes values in PostgreSQL's binary format.</summary>
 internal static class BinaryForm
 {
     private const int GroupDigits = 4, Negative = 0x4000, NaN = 0xC000, Infinite = 0xD000,
         NegativeInfinite = 0xF000, GroupsMax = 1_002;
 
-    /// <summary>A client's text, in which PostgreSQL allows no zero.</summary>
+    /// <summary>Decodes text from a client. As in PostgreSQL, NUL bytes are rejected.</summary>
     public static string Text(ReadOnlySpan<byte> bytes) =>
         bytes.Contains((byte)0) ? throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\": 0x00") : TextForm.Decode(bytes);
 
@@ -60,7 +60,10 @@ internal static class BinaryForm
         object value = type.Family switch
         {
             Family.Boolean => reader.Byte() != 0 ? 1L : 0L,
-            Family.Integer => type.Size == 8 ? reader.Int64() : type.Size == 2 ? reader.Int16() : type.Oid == SqlType.Int4.Oid ? reader.Int32() : (long)(uint)reader.Int32(),
+            Family.Integer => type.Size == 8 ? reader.Int64()
+                : type.Size == 2 ? reader.Int16()
+                : type.Oid == SqlType.Int4.Oid ? reader.Int32()
+                : (long)(uint)reader.Int32(),
             Family.Real => Numbers.RefuseNaN(type.Size == 4
                 ? BitConverter.Int32BitsToSingle(reader.Int32())
                 : BitConverter.Int64BitsToDouble(reader.Int64())),
@@ -91,13 +94,17 @@ internal static class BinaryForm
             ? long.MinValue
             : Times.Checked(((Int128)units * unit) + Times.PostgresEpoch);
 
-    /// <summary>The number of groups, the power of 10,000 of the first, the sign, the scale, and groups of four digits.</summary>
+    /// <summary>
+    /// Writes a numeric: the number of four-digit groups, the weight of the first group as a power of 10,000, the sign,
+    /// the scale, and then the groups.
+    /// </summary>
     private static void WriteNumeric(ByteWriter to, string text)
     {
         bool isInfinite = text.EndsWith('y'), isNegative = text[0] == '-';
         string[] sides = isInfinite ? ["0"] : text.TrimStart('-').Split('.');
         string whole = sides[0].PadLeft(Grouped(sides[0]), '0'), fraction = sides.Length > 1 ? sides[1] : "";
-        int[] all = [.. (whole + fraction.PadRight(Grouped(fraction), '0')).Chunk(GroupDigits).Select(static group => int.Parse(group, CultureInfo.InvariantCulture))];
+        int[] all = [.. (whole + fraction.PadRight(Grouped(fraction), '0')).Chunk(GroupDigits)
+            .Select(static group => int.Parse(group, CultureInfo.InvariantCulture))];
         ReadOnlySpan<int> groups = all.AsSpan().Trim(0);
         to.Int16(groups.Length);
         to.Int16(groups.IsEmpty ? 0 : (whole.Length / GroupDigits) - 1 - all.AsSpan().IndexOfAnyExcept(0));
@@ -123,7 +130,10 @@ internal static class BinaryForm
         return number.Round(scale, MidpointRounding.ToZero).ToString();
     }
 
-    /// <summary>Dimensions, whether it has nulls, the type of its items; the length and the first index of each dimension; items.</summary>
+    /// <summary>
+    /// Writes an array: the number of dimensions, a flag for nulls, the OID of the item type, the length and lower
+    /// bound of each dimension, and then the items.
+    /// </summary>
     private static void WriteArray(ByteWriter to, object?[] items, SqlType element)
     {
         to.Int32(items.Length > 0 ? 1 : 0);

@@ -5,10 +5,13 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>The options of a COPY, and how it writes a line.</summary>
+/// <summary>The options of a COPY statement, and the formatting of its output lines.</summary>
 internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, string Null, char Quote, char Escape)
 {
-    /// <summary>In the format text, each of these stands behind a backslash as the letter at its place in <see cref="Letters"/>.</summary>
+    /// <summary>
+    /// The text format escapes each of these control characters as a backslash followed by the letter at the same index
+    /// in <see cref="Letters"/>.
+    /// </summary>
     public const string Controls = "\b\f\n\r\t\v", Letters = "bfnrtv";
 
     private static readonly SearchValues<char> Escaped = SearchValues.Create(Controls + "\\");
@@ -17,7 +20,8 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
     {
         Option? Find(string name) => options.LastOrDefault(option => option.Name == name);
 
-        if (options.FirstOrDefault(static option => option.Name is not ("format" or "header" or "delimiter" or "null" or "quote" or "escape" or "freeze" or "encoding")) is { } unknown)
+        if (options.FirstOrDefault(static option => option.Name is not ("format" or "header" or "delimiter" or "null"
+            or "quote" or "escape" or "freeze" or "encoding")) is { } unknown)
             throw SqlException.NotSupported($"the option {SqlException.Quote(unknown.Name)} of COPY", unknown.At,
                 "Supported options are FORMAT, HEADER, DELIMITER, NULL, QUOTE and ESCAPE.");
         if (Find("format") is { Value: not ("text" or "csv") } other)
@@ -27,14 +31,16 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
         bool isCsv = Find("format")?.Value == "csv";
         if (!isCsv && (Find("quote") ?? Find("escape")) is { } ofCsv)
             throw new SqlException(SqlState.NotSupported, $"COPY {ofCsv.Name} is available only in CSV mode", ofCsv.At);
-        bool hasHeader = Find("header") is { } header && (TextForm.Truth(header.Value) ?? throw new SqlException(SqlState.Syntax, "header requires a Boolean value", header.At));
+        bool hasHeader = Find("header") is { } header && (TextForm.Truth(header.Value)
+            ?? throw new SqlException(SqlState.Syntax, "header requires a Boolean value", header.At));
         char quote = Letter(Find("quote"), '"'), delimiter = Letter(Find("delimiter"), isCsv ? ',' : '\t');
         if (isCsv ? delimiter == quote : delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9'))
             throw new SqlException(SqlState.BadParameter, $"COPY delimiter cannot be \"{delimiter}\"");
         return new CopyFormat(isCsv, hasHeader, delimiter, Find("null")?.Value ?? (isCsv ? "" : "\\N"), quote, Letter(Find("escape"), quote));
     }
 
-    public string Line(IEnumerable<string?> fields) => string.Join(Delimiter, fields.Select(field => field is null ? Null : IsCsv ? Quoted(field) : WithBackslashes(field))) + "\n";
+    public string Line(IEnumerable<string?> fields) => string.Join(Delimiter,
+        fields.Select(field => field is null ? Null : IsCsv ? Quoted(field) : WithBackslashes(field))) + "\n";
 
     private static char Letter(Option? option, char standard) => option is null ? standard
         : option.Value is [< '\x80' and not ('\n' or '\r') and var letter] ? letter

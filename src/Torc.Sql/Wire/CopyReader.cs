@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>The rows of a COPY FROM, out of bytes that come in any pieces.</summary>
+/// <summary>Parses the rows of a COPY FROM incrementally. The input may be split at any byte.</summary>
 internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]> add)
 {
     private const int LineBytesMax = 64 << 20;
@@ -12,7 +12,7 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
     private readonly List<byte> _line = [], _field = [];
     private bool _isQuoted, _isEscaped, _isAfterReturn, _isOver;
 
-    /// <summary>The one that is being read, from 1.</summary>
+    /// <summary>The one-based number of the line that is being read.</summary>
     public long Line { get; private set; } = 1;
 
     public void Take(ReadOnlySpan<byte> bytes)
@@ -74,7 +74,7 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
         return at > line.Length ? fields : throw new SqlException(SqlState.BadCopy, "extra data after last expected column");
     }
 
-    /// <summary>Gives where the field ends.</summary>
+    /// <summary>Reads one CSV field and returns its end offset.</summary>
     private int ReadCsv(ReadOnlySpan<byte> line, int at)
     {
         for (bool isQuoted = false; at < line.Length && (isQuoted || line[at] != format.Delimiter); at++)
@@ -99,12 +99,16 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
         return at;
     }
 
-    /// <summary>Behind a backslash: up to three octal digits, x and up to two hexadecimal ones, or a letter.</summary>
+    /// <summary>
+    /// Decodes the escape after a backslash: up to three octal digits, x and up to two hex digits, or one character.
+    /// </summary>
     private static byte Unescaped(ReadOnlySpan<byte> line, ref int at)
     {
         (int radix, int first, int most) = line[at] == 'x' ? (16, at + 1, 2) : (8, at, 3);
         int value = 0, end = first;
-        for (; end < Math.Min(line.Length, first + most) && "0123456789abcdef".AsSpan(0, radix).IndexOf(char.ToLowerInvariant((char)line[end])) is >= 0 and var digit; end++)
+        for (; end < Math.Min(line.Length, first + most)
+            && "0123456789abcdef".AsSpan(0, radix).IndexOf(char.ToLowerInvariant((char)line[end])) is >= 0 and var digit;
+            end++)
             value = (value * radix) + digit;
         if (end > first)
         {

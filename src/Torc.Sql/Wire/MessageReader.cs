@@ -3,8 +3,8 @@ using System.Text;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>The fields of one message of a PostgreSQL client, or of one value in binary. Numbers have their highest byte first.</summary>
-/// <param name="code">Of the error for bytes that are too few or too many.</param>
+/// <summary>Reads the fields of a PostgreSQL client message or of a binary value. Integers are big-endian.</summary>
+/// <param name="code">The SQLSTATE to report if the input is too short or too long.</param>
 internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlState.ProtocolViolation)
 {
     private ReadOnlySpan<byte> _rest = bytes;
@@ -19,7 +19,7 @@ internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlSta
 
     public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
 
-    /// <summary>Up to a zero, which is passed over.</summary>
+    /// <summary>Reads a NUL-terminated string and skips the terminator.</summary>
     public ReadOnlySpan<byte> Terminated()
     {
         ReadOnlySpan<byte> text = Take(_rest.IndexOf((byte)0));
@@ -27,7 +27,7 @@ internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlSta
         return text;
     }
 
-    /// <summary>As in PostgreSQL, only its first 63 bytes count.</summary>
+    /// <summary>Reads a name and, like PostgreSQL, truncates it to 63 bytes.</summary>
     public string Name()
     {
         ReadOnlySpan<byte> name = Terminated();

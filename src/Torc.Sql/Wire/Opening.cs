@@ -2,15 +2,17 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>What a PostgreSQL client says first. It has a length as other messages have, and no letter.</summary>
+/// <summary>
+/// The first message from a PostgreSQL client. It has a length like other messages, but no type byte.
+/// </summary>
 public abstract record Opening
 {
-    /// <summary>Of any message before the login.</summary>
+    /// <summary>The maximum size of any message before authentication.</summary>
     public const int BytesMax = 10_000;
 
     private const int Major = 3, CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104;
 
-    /// <summary>Of the bytes behind the length.</summary>
+    /// <summary>Parses the message body, which follows the length field.</summary>
     public static Opening Parse(ReadOnlySpan<byte> body)
     {
         var reader = new MessageReader(body);
@@ -31,11 +33,13 @@ public abstract record Opening
         Dictionary<string, string> settings = [];
         while (reader.Name() is { Length: > 0 } name)
             settings[name] = TextForm.Decode(reader.Terminated());
-        return settings.GetValueOrDefault("user", "").Length > 0 ? settings : throw new SqlException(SqlState.NotAuthorized, "no user name specified in startup packet");
+        return settings.GetValueOrDefault("user", "").Length > 0
+            ? settings
+            : throw new SqlException(SqlState.NotAuthorized, "no user name specified in startup packet");
     }
 }
 
-/// <summary>SSLRequest, or GSSENCRequest.</summary>
+/// <summary>An SSLRequest or a GSSENCRequest.</summary>
 public sealed record EncryptionRequest(bool IsTls) : Opening;
 
 public sealed record CancelRequest(int Process, int Secret) : Opening;
@@ -44,7 +48,10 @@ public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Sett
 {
     public string User => Settings["user"];
 
-    /// <summary>NegotiateProtocolVersion for a client that wants more than 3.0; nothing for others.</summary>
+    /// <summary>
+    /// Returns a NegotiateProtocolVersion message if the client asked for a version above 3.0 or for protocol
+    /// extensions, and otherwise an empty array.
+    /// </summary>
     public byte[] Negotiation()
     {
         string[] unknown = [.. Settings.Keys.Where(static name => name.StartsWith("_pq_.", StringComparison.Ordinal))];
@@ -60,8 +67,11 @@ public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Sett
         return to.Written.ToArray();
     }
 
-    /// <summary>With those of <c>options</c>, as in <c>-c statement_timeout=5s</c>.</summary>
-    internal IEnumerable<(string Name, string Value)> AllSettings() => Settings.GetValueOrDefault("options", "").Replace("\\ ", "\0", StringComparison.Ordinal).Split(' ')
+    /// <summary>
+    /// Returns all settings, including those in <c>options</c>, such as <c>-c statement_timeout=5s</c>.
+    /// </summary>
+    internal IEnumerable<(string Name, string Value)> AllSettings() => Settings.GetValueOrDefault("options", "")
+        .Replace("\\ ", "\0", StringComparison.Ordinal).Split(' ')
         .Select(static word => word.Replace('\0', ' ').Split('=', 2))
         .Where(static sides => sides.Length == 2)
         .Select(static sides => ((sides[0] is ['-', 'c' or '-', .. var name] ? name : sides[0]).Replace('-', '_'), sides[1]))

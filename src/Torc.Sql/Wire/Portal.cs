@@ -3,27 +3,31 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>A statement with its parameters, whose rows a client takes in one piece or in several.</summary>
+/// <summary>A statement with bound parameters, whose rows a client can fetch all at once or in batches.</summary>
 /// <param name="Formats">See <see cref="ServerMessages.IsBinary"/>.</param>
 internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, bool[] Formats) : IDisposable
 {
-    /// <summary>Null until it is executed.</summary>
+    /// <summary>The result, or null until the portal is executed.</summary>
     public Result? Result { get; set; }
 
     public bool IsDone { get; set; }
 
-    /// <summary>Of the rest of a Bind message, behind its names.</summary>
+    /// <summary>Parses the rest of a Bind message, after the portal and statement names.</summary>
     public static Portal Read(ref MessageReader message, Prepared prepared, string text)
     {
         bool[] given = ReadFormats(ref message, prepared.Parameters.Length);
         object?[] values = new object?[message.Count()];
         if (values.Length != prepared.Parameters.Length)
-            throw new SqlException(SqlState.ProtocolViolation, $"bind message supplies {values.Length} parameters, but the prepared statement requires {prepared.Parameters.Length}");
+            throw new SqlException(SqlState.ProtocolViolation,
+                $"bind message supplies {values.Length} parameters, "
+                + $"but the prepared statement requires {prepared.Parameters.Length}");
         for (int place = 0; place < values.Length; place++)
         {
             SqlType type = prepared.Parameters[place];
             if (message.Int32() is not -1 and var length)
-                values[place] = given.IsBinary(place) ? BinaryForm.Read(message.Take(length), type) : TextForm.Parse(BinaryForm.Text(message.Take(length)), type);
+                values[place] = given.IsBinary(place)
+                    ? BinaryForm.Read(message.Take(length), type)
+                    : TextForm.Parse(BinaryForm.Text(message.Take(length)), type);
         }
         bool[] wanted = ReadFormats(ref message, prepared.Columns?.Length);
         message.End();
@@ -38,7 +42,12 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
         if (formats.Length > 1 && formats.Length != (values ?? formats.Length))
             throw new SqlException(SqlState.ProtocolViolation, $"bind message has {formats.Length} formats for {values} values");
         for (int place = 0; place < formats.Length; place++)
-            formats[place] = message.Int16() switch { 0 => false, 1 => true, var other => throw new SqlException(SqlState.BadParameter, $"unsupported format code: {other}") };
+            formats[place] = message.Int16() switch
+            {
+                0 => false,
+                1 => true,
+                var other => throw new SqlException(SqlState.BadParameter, $"unsupported format code: {other}")
+            };
         return formats;
     }
 }

@@ -10,18 +10,24 @@ namespace Torc.Sql.Wire;
 /// <summary>The connection of a <see cref="PostgresSession"/>.</summary>
 public interface IPostgresClient
 {
-    /// <summary>Waits until the network has the bytes. If the client is gone they are dropped, and the host cancels.</summary>
+    /// <summary>
+    /// Blocks until the bytes are written to the socket. If the client has disconnected, the bytes are dropped and the
+    /// host cancels the statement.
+    /// </summary>
     void Send(ReadOnlyMemory<byte> bytes);
 
-    /// <summary>Work on a statement begins or goes on.</summary>
-    /// <exception cref="SqlException">The user may not.</exception>
+    /// <summary>Called when a statement starts or resumes.</summary>
+    /// <exception cref="SqlException">The user is not allowed to run statements.</exception>
     void Begin(string text);
 
-    /// <summary>No statement runs any more.</summary>
+    /// <summary>Called when no statement is running anymore.</summary>
     void Rest();
 }
 
-/// <summary>PostgreSQL's protocol 3.0 from the login on: simple and extended queries, and COPY. One thread at a time.</summary>
+/// <summary>
+/// Implements PostgreSQL's protocol 3.0 after authentication: simple queries, extended queries and COPY. Only one
+/// thread may use it at a time.
+/// </summary>
 public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDisposable
 {
     private const int HeadBytes = 5, PieceBytes = 64 << 10, DataBytesMax = 65 << 20, TextBytesMax = 16 << 20, RowBytesMax = 256 << 20;
@@ -34,18 +40,18 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly Dictionary<string, string> _reported = [];
     private Prepared? _unnamed;
-    private Queue<Statement>? _simple; // what is left of a simple query
+    private Queue<Statement>? _simple; // the remaining statements of a simple query
     private (Result Result, CopyReader Reader)? _copy;
-    private string _text = ""; // in which an error has its position
-    private int _whole; // of the output: what follows may be half a message
-    private int _bytesToSkip; // of a message that is too long
+    private string _text = ""; // the statement text that error positions refer to
+    private int _whole; // the end of the last complete message in the output
+    private int _bytesToSkip; // the remaining bytes of an oversized message
     private bool _skipsToSync, _isOver;
 
-    /// <summary>Of the statement that runs. Any thread may look.</summary>
+    /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => _session.RowsRead;
 
-    /// <summary>Tells a client that it is logged in.</summary>
-    /// <exception cref="SqlException">A setting has a value that it cannot have.</exception>
+    /// <summary>Applies the startup settings, and sends AuthenticationOk, the cancel key and ReadyForQuery.</summary>
+    /// <exception cref="SqlException">A setting has an invalid value.</exception>
     public void Open(Startup startup, CancelRequest key)
     {
         foreach ((string name, string value) in startup.AllSettings())
@@ -61,7 +67,10 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         Flush();
     }
 
-    /// <summary>Takes bytes in any pieces, and answers the messages that are whole. False: the connection is to be closed.</summary>
+    /// <summary>
+    /// Buffers input, which may be split at any byte, and handles all complete messages. Returns false if the
+    /// connection should be closed.
+    /// </summary>
     public bool Receive(ReadOnlySpan<byte> bytes)
     {
         int skipped = Math.Min(_bytesToSkip, bytes.Length);
@@ -106,11 +115,15 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         _output.Dispose();
     }
 
-    /// <summary>Of a message behind which the next cannot be found, or that is not to be held.</summary>
+    /// <summary>
+    /// Returns an error if a message has an invalid type or length, which breaks the framing, or if it is too large to
+    /// buffer. Otherwise returns null.
+    /// </summary>
     private static SqlException? Refusal(char kind, int length)
     {
         int bytesMax = kind is 'B' or 'd' ? DataBytesMax : kind is 'Q' or 'P' ? TextBytesMax : Opening.BytesMax;
-        return !"QPBDECHSXdcfF".Contains(kind, StringComparison.Ordinal) ? new SqlException(SqlState.ProtocolViolation, $"invalid frontend message type {(int)kind}")
+        return !"QPBDECHSXdcfF".Contains(kind, StringComparison.Ordinal)
+            ? new SqlException(SqlState.ProtocolViolation, $"invalid frontend message type {(int)kind}")
             : length < sizeof(int) ? new SqlException(SqlState.ProtocolViolation, "invalid message length")
             : length > bytesMax
                 ? new SqlException(SqlState.LimitExceeded, $"a message of {length} bytes is longer than {bytesMax}")
@@ -187,7 +200,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                 _simple = [];
                 throw SqlException.NotSupported("calling a function by its OID");
             default:
-                break; // the rest of a COPY that has failed
+                break; // ignores the remaining messages of a failed COPY
         }
     }
 
@@ -229,7 +242,8 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         for (int place = 0; place < given.Length; place++)
         {
             if (message.Int32() is not 0 and var oid && oid != SqlType.Unknown.Oid)
-                given[place] = SqlType.Find(oid) ?? throw SqlException.NotSupported($"the type of parameter ${place + 1} (OID {oid})", hint: "Send it as text.");
+                given[place] = SqlType.Find(oid) ?? throw SqlException.NotSupported(
+                    $"the type of parameter ${place + 1} (OID {oid})", hint: "Send it as text.");
         }
         message.End();
         if (name.Length > 0)
@@ -331,7 +345,10 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         Answer(portal, rowsMax);
     }
 
-    /// <summary>Sends its rows, or so many of them if that is above 0; or begins to take those of a COPY FROM.</summary>
+    /// <summary>
+    /// Sends a portal's rows, up to <paramref name="rowsMax"/> if that is positive. For COPY FROM, it starts receiving
+    /// rows instead.
+    /// </summary>
     private void Answer(Portal portal, int rowsMax)
     {
         Result result = portal.Result!;
@@ -355,7 +372,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         _whole = _output.Length;
     }
 
-    /// <summary>False: more may follow.</summary>
+    /// <summary>Returns true if all rows were sent, and false if the row limit was reached first.</summary>
     private bool SendRows(Result result, bool[] formats, int rowsMax)
     {
         for (long sent = 0; rowsMax <= 0 || sent < rowsMax; sent++)
@@ -480,7 +497,8 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private Prepared StatementOf(string name) => (name.Length == 0 ? _unnamed : _session.Statements.GetValueOrDefault(name))
         ?? throw new SqlException(SqlState.NoStatement, $"prepared statement {SqlException.Quote(name)} does not exist");
 
-    private Portal PortalOf(string name) => _portals.GetValueOrDefault(name) ?? throw new SqlException(SqlState.NoPortal, $"portal {SqlException.Quote(name)} does not exist");
+    private Portal PortalOf(string name) => _portals.GetValueOrDefault(name)
+        ?? throw new SqlException(SqlState.NoPortal, $"portal {SqlException.Quote(name)} does not exist");
 
     private void ClosePortal(string name)
     {

@@ -6,25 +6,33 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>TORC.SQL for one connection. A reply says first how many rows it has, so it is made whole in memory.</summary>
+/// <summary>
+/// Runs the TORC.SQL command for one connection. A RESP array starts with its length, so the entire reply is built in
+/// memory before it is sent.
+/// </summary>
 public sealed class RespSql(ISqlHost host) : IDisposable
 {
-    /// <summary>How many times its size a reply can take in the buffers between here and the socket.</summary>
+    /// <summary>The number of copies of a reply that may exist in buffers on the way to the socket.</summary>
     internal const int CopiesOfReply = 4;
 
     private const long ReplyBytesMax = 512 << 20;
 
-    /// <summary>Rows are collected in pieces, because one buffer that doubles takes three times as much.</summary>
+    /// <summary>
+    /// Rows are collected in buffers of this size, because a single buffer that grows by doubling needs up to three
+    /// times the size of its contents.
+    /// </summary>
     private const int PieceBytes = 64 << 10;
 
     private readonly SqlSession _session = new(host);
 
-    /// <summary>Of the statement that runs. Any thread may look.</summary>
+    /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => _session.RowsRead;
 
     public bool IsInTransaction => _session.Status != 'I';
 
-    /// <summary>The reply to a statement and its parameters; an error is one, too.</summary>
+    /// <summary>
+    /// Runs a statement with its parameters and returns the encoded reply, which may be an error reply.
+    /// </summary>
     public byte[] Run(byte[][] arguments, RespProtocol protocol)
     {
         string text = "";
@@ -62,7 +70,10 @@ public sealed class RespSql(ISqlHost host) : IDisposable
             [Copy] => throw SqlException.NotSupported("COPY in TORC.SQL",
                 hint: "Use SELECT or INSERT here, or psql's \\copy on sql-port."),
             [var only] => only,
-            _ => throw new SqlException(SqlState.Syntax, "TORC.SQL takes one statement") { Hint = "Send them one by one; BEGIN and COMMIT span the calls of a connection." },
+            _ => throw new SqlException(SqlState.Syntax, "TORC.SQL takes one statement")
+            {
+                Hint = "Send them one by one; BEGIN and COMMIT span the calls of a connection."
+            },
         };
         if (statement is null)
             return null;

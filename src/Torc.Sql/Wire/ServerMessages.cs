@@ -6,12 +6,15 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
 
-/// <summary>What a server says in PostgreSQL's protocol 3.0. A message is a letter, a length of four bytes that counts itself, and fields.</summary>
+/// <summary>
+/// Encodes the server messages of PostgreSQL's protocol 3.0. A message consists of a type byte, a four-byte length that
+/// includes itself, and the fields.
+/// </summary>
 public static class ServerMessages
 {
     public static byte[] AskForPassword => [(byte)'R', 0, 0, 0, 8, 0, 0, 0, 3];
 
-    /// <summary>The last words to a client.</summary>
+    /// <summary>Encodes a FATAL error, which is the last message before the connection is closed.</summary>
     public static byte[] Fatal(SqlException error)
     {
         using var to = new ByteWriter();
@@ -19,7 +22,7 @@ public static class ServerMessages
         return to.Written.ToArray();
     }
 
-    /// <summary>Gives the place of the length, for <see cref="End"/>.</summary>
+    /// <summary>Starts a message, and returns the offset of its length field for <see cref="End"/>.</summary>
     internal static int Begin(this ByteWriter to, char kind)
     {
         to.WriteByte((byte)kind);
@@ -51,14 +54,23 @@ public static class ServerMessages
         to.WriteByte(0);
     }
 
-    /// <summary>An error or a notice. The empty text ends its fields.</summary>
-    internal static void Report(this ByteWriter to, char kind, string severity, string code, string message, string? hint = null, int position = 0, string? where = null) =>
-        to.Message(kind, [.. new[] { "S" + severity, "V" + severity, "C" + code, "M" + message, "H" + hint, position > 0 ? $"P{position}" : "P", "W" + where }.Where(static field => field.Length > 1), ""]);
+    /// <summary>Writes an ErrorResponse or NoticeResponse. An empty string terminates the list of fields.</summary>
+    internal static void Report(
+        this ByteWriter to, char kind, string severity, string code, string message,
+        string? hint = null, int position = 0, string? where = null) =>
+        to.Message(kind, [.. new[]
+        {
+            "S" + severity, "V" + severity, "C" + code, "M" + message, "H" + hint,
+            position > 0 ? $"P{position}" : "P", "W" + where
+        }.Where(static field => field.Length > 1), ""]);
 
-    /// <summary>Whether the value at a place is in binary: no format says that none is, and one speaks for all.</summary>
+    /// <summary>
+    /// Whether the value at an index uses the binary format. An empty format list means that all values are text, and a
+    /// single format applies to all values.
+    /// </summary>
     internal static bool IsBinary(this bool[] formats, int place) => formats.Length > 0 && formats[formats.Length == 1 ? 0 : place];
 
-    /// <summary>RowDescription, or NoData.</summary>
+    /// <summary>Writes a RowDescription message, or NoData if there are no columns.</summary>
     internal static void Description(this ByteWriter to, ResultColumn[]? columns, bool[] formats)
     {
         int at = to.Begin(columns is null ? 'n' : 'T');
@@ -78,7 +90,7 @@ public static class ServerMessages
         to.End(at);
     }
 
-    /// <summary>With its length in front.</summary>
+    /// <summary>Writes a length-prefixed value. A null has the length -1.</summary>
     internal static void Value(this ByteWriter to, object? value, SqlType type, bool isBinary)
     {
         to.Int32(-1);
@@ -92,7 +104,7 @@ public static class ServerMessages
         BinaryPrimitives.WriteInt32BigEndian(to.Patch(start - sizeof(int), sizeof(int)), to.Length - start);
     }
 
-    /// <summary>CopyInResponse or CopyOutResponse, all in text.</summary>
+    /// <summary>Writes a CopyInResponse or CopyOutResponse that declares all columns as text.</summary>
     internal static void CopyBegins(this ByteWriter to, char kind, int width)
     {
         int at = to.Begin(kind);

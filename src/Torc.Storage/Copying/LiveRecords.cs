@@ -38,7 +38,7 @@ public sealed class LiveRecords
     }
 
     /// <summary>Copies the records, with their edits applied. Returns false if some are unreadable.</summary>
-    /// <param name="targetOf">Returns the log for a keyspace and partition, or null to leave the record out.</param>
+    /// <param name="targetOf">Returns the target log for a keyspace and partition, or null to skip the record.</param>
     public bool TryCopy(Func<byte, ushort, LogBuilder?> targetOf)
     {
         long found = 0;
@@ -73,8 +73,8 @@ public sealed class LiveRecords
     }
 
     /// <summary>
-    /// Returns true if the walker is on the last record of a key. For an edit, the result is the whole row, which
-    /// recovery has assembled in memory.
+    /// Returns true if the walker is on the latest record of a key. For an edit record, which stores only a diff, the
+    /// result is the full row that recovery has assembled in memory.
     /// </summary>
     private bool TryResolve(Segment segment, FileWalker walker, out ReadOnlySpan<byte> record, out ILargeRow? large)
     {

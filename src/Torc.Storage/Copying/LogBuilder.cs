@@ -102,7 +102,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
         file.Sync();
         _durableOffset = (sequence * options.SegmentBytes) + _end;
 
-        // A hint file only speeds up recovery, which verifies the whole segment if the file is missing.
+        // A hint file (the segment's index) only speeds up recovery, which scans the whole segment if it is missing.
         using var hint = new HintWriter(visit => FileWalker.TryVisitAll(file, _end, logId, sequence, visit));
         hint.Write(disk, logId, sequence, _end);
     }

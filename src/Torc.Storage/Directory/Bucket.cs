@@ -6,14 +6,14 @@ namespace Torc.Storage.Directory;
 /// <summary>
 /// One cache line of a <see cref="KeyDirectory"/>: seven entries and a control word, as eight 64-bit words.
 /// <code>
-///  entry    bits 40..63  tag: 24 bits of the hash, from the region's tag start on
-///           bits  0..39  address
-///  control  bits  0..6   which entries are taken
-///           bits  8..15  spills: entries that passed over this bucket, being full, to a later one of the region
-///           bits 32..63  line of an overflow bucket, 0 for none
+///  entry    bits 40..63  tag: 24 bits of the key's hash, beginning at Link.TagStart
+///           bits  0..39  address of the record
+///  control  bits  0..6   which entries are occupied
+///           bits  8..15  spills: entries that probed past this bucket because it was full
+///           bits 32..63  arena line number of the overflow bucket, or 0 if there is none
 /// </code>
-/// The spill count lets a lookup stop at the first bucket that nothing passed, and lets a removal leave no tombstone
-/// (the idea is F14's: Bronson and Shi, "Open-sourcing F14", 2019).
+/// The spill count lets a lookup stop at the first bucket without spills, so a removal needs no tombstone. The idea
+/// comes from F14 (Bronson and Shi, "Open-sourcing F14", 2019).
 /// </summary>
 internal static unsafe class Bucket
 {
@@ -56,7 +56,7 @@ internal static unsafe class Bucket
 
     public static void RemoveAt(ulong* bucket, int index) => bucket[Entries] &= ~(1UL << index);
 
-    /// <summary>A bit for each taken entry with this tag.</summary>
+    /// <summary>Returns a bit mask of the occupied entries that have this tag.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static uint MatchTag(ulong* bucket, uint tag)
     {
@@ -66,7 +66,7 @@ internal static unsafe class Bucket
         return (low | high << 4) & Taken(bucket);
     }
 
-    /// <summary>A bit for each taken entry that is exactly this one.</summary>
+    /// <summary>Returns a bit mask of the occupied entries that equal the given entry.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static uint MatchEntry(ulong* bucket, ulong entry)
     {

@@ -6,25 +6,26 @@ using Torc.Storage.Memory;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// The memory of all key directories of a shard: runs of 64-byte lines out of huge-page chunks, by number.
+/// Allocates the memory of a shard's key directories (its hash indexes), as runs of consecutive 64-byte cache lines
+/// within huge pages. Lines are addressed by number.
 /// <code>
 ///  chunk   2 MiB, a slot of a NativeArena:  | 512 sheet headers (three sheets) | sheet 3 | sheet 4 | … | sheet 511 |
-///  sheet   64 lines, 4 KiB, whose free lines are one 64-bit word of its header
-///  line    64 bytes, aligned; its number is (chunk, place in the chunk): 32 bits, so 256 GiB; number 0 is never given out
+///  sheet   64 lines (4 KiB), with a 64-bit bitmap of the free lines in its header
+///  line    64 aligned bytes. Its 32-bit number is (chunk, index in chunk), which covers 256 GiB; 0 is never used
 /// </code>
-/// Sheets with a free line hang in a list by the longest run that they can still serve. A request takes the first run
-/// that fits from the tightest list, so that holes are filled before new sheets are broken into; freed neighbours are one
-/// run again at once, as the free lines are bits of a word.
+/// Sheets with free lines are kept in one list per size class, according to their longest free run. An allocation uses
+/// the smallest class that fits, so holes are filled before empty sheets are used. Adjacent free runs coalesce
+/// automatically, because free lines are bits in a bitmap.
 /// <para>
-/// Why not a free list per block size: the regions of evenly filled directories pass through the sizes together, and
-/// each size's freed blocks would lie idle while the next size maps new memory.
+/// A free list per block size would waste memory. Evenly filled directories grow through the block sizes in step, so
+/// the freed blocks of one size would sit unused while the next size maps new memory.
 /// </para>
 /// </summary>
 public sealed unsafe class BucketArena : IDisposable
 {
     public const int LineBytes = 64;
 
-    /// <summary>The most lines that can be had in one run.</summary>
+    /// <summary>The maximum number of lines in one allocation.</summary>
     public const int RunLinesMax = 64;
 
     private const int ChunkBytes = (int)NativeArena.HugePageBytes;
@@ -34,15 +35,20 @@ public sealed unsafe class BucketArena : IDisposable
     private const int HeaderSheets = SheetsPerChunk * SheetHeader.Bytes / (RunLinesMax * LineBytes);
     private const long BytesMaxMax = (1L << 32) * LineBytes;
 
-    /// <summary>Whole free sheets that an insert may need: two regions and the largest branch at each of a few splits in a row.</summary>
+    /// <summary>
+    /// The number of empty sheets that one insert may need in the worst case: a few consecutive splits, each of which
+    /// allocates two regions (leaves of the directory) and a branch of the largest size.
+    /// </summary>
     private const int InsertSheetsMax = 16;
 
-    private const uint NoSheet = 0; // the number of the first chunk's header
+    private const uint NoSheet = 0; // sheet 0 holds headers, so it is never in a list
 
-    /// <summary>The lengths that are asked for: sizes of regions and of branches.</summary>
+    /// <summary>The size classes in lines, which are all the sizes of a directory's regions and branches.</summary>
     private static readonly int[] RunLengths = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 16, 32, 64];
 
-    /// <summary>Index in <see cref="RunLengths"/> of the greatest length that a run of this many lines serves; -1 for none.</summary>
+    /// <summary>
+    /// Maps the length of a free run to the largest size class that fits into it, or to -1 if none does.
+    /// </summary>
     private static readonly sbyte[] ClassOfRun = MakeClasses();
 
     private readonly NativeArena _chunks;
@@ -53,7 +59,9 @@ public sealed unsafe class BucketArena : IDisposable
     private int _emptySheets;
     private int _directories;
 
-    /// <param name="bytesMax">Native memory that the directories may take together; rounded down to 2 MiB.</param>
+    /// <param name="bytesMax">
+    /// The memory limit of all directories together, rounded down to a multiple of 2 MiB.
+    /// </param>
     public BucketArena(long bytesMax)
     {
         Check.That(bytesMax >= ChunkBytes && bytesMax <= BytesMaxMax);
@@ -70,24 +78,27 @@ public sealed unsafe class BucketArena : IDisposable
     /// <summary>Bytes of the lines in use.</summary>
     public long UsedBytes { get; private set; }
 
-    /// <summary>True while any single insert is sure to find memory within <see cref="BytesMax"/>; ask before <see cref="KeyDirectory.Insert"/>.</summary>
+    /// <summary>
+    /// Whether any single insert is guaranteed to fit within <see cref="BytesMax"/>. Check it before
+    /// <see cref="KeyDirectory.Insert"/>.
+    /// </summary>
     public bool HasRoom => _emptySheets >= InsertSheetsMax || _chunkCount < _chunks.SlotsMax;
 
-    /// <summary>How often entries may have moved, or were taken out.</summary>
+    /// <summary>Incremented whenever entries may have moved or been removed, to invalidate cached pointers.</summary>
     internal long Shape { get; private set; }
 
-    /// <summary>Of all directories.</summary>
+    /// <summary>The cache of recently prefetched entries, which all directories share.</summary>
     internal PrefetchedEntries Arrived { get; }
 
     public void Dispose() => _chunks.Dispose();
 
-    /// <summary>A number for a new directory, from 1 on; they are never given twice.</summary>
+    /// <summary>Returns the ID for a new directory. IDs start at 1 and are never reused.</summary>
     internal int NextDirectory() => ++_directories;
 
-    /// <summary>An entry was taken out where it was.</summary>
+    /// <summary>Records that an entry was removed in place.</summary>
     internal void NoteRemoval() => Shape++;
 
-    /// <summary>Takes a run of lines, of one of <see cref="RunLengths"/>; they hold what the last user left.</summary>
+    /// <summary>Allocates a run whose length is one of <see cref="RunLengths"/>. The memory is not cleared.</summary>
     internal uint Rent(int lines)
     {
         int wanted = ClassOfRun[lines];
@@ -122,7 +133,7 @@ public sealed unsafe class BucketArena : IDisposable
 
     private static ulong RunMask(int lines) => ulong.MaxValue >> (64 - lines);
 
-    /// <summary>A bit for each place where a run of so many free lines starts.</summary>
+    /// <summary>Returns a bit mask of the positions at which a free run of the given length starts.</summary>
     private static ulong RunStarts(ulong free, int lines)
     {
         for (int have = 1; have < lines;)
@@ -192,7 +203,7 @@ public sealed unsafe class BucketArena : IDisposable
     private void AddChunk()
     {
         bool rented = _chunks.TryRent(out int chunk);
-        Check.That(rented); // The caller of Insert asked HasRoom first.
+        Check.That(rented); // The caller of Insert has checked HasRoom.
         Check.That(chunk == _chunkCount);
         if (chunk == _chunkStarts.Length)
             GrowTable();

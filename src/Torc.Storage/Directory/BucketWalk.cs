@@ -5,12 +5,13 @@ using System.Runtime.Intrinsics.X86;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// The way from a hash's home bucket through those that it may have spilled to, within its region; overflow buckets are not walked.
-/// Holds no references, so that many can lie side by side. Valid until the directory changes.
+/// The probe sequence of a hash within one region (a small hash table): first its home bucket, then the following
+/// buckets into which entries may have spilled. Overflow buckets are not visited. The struct has no managed references,
+/// so it can be stored in bulk. It is valid until the directory changes.
 /// </summary>
 internal unsafe struct BucketWalk
 {
-    private ulong* _first; // of the region
+    private ulong* _first; // the region's first bucket
     private ulong* _home;
     private uint _tag;
     private int _buckets;
@@ -24,9 +25,9 @@ internal unsafe struct BucketWalk
 
     private BucketWalk(ulong* first, Link region, ulong hash) => Begin(first, region, hash);
 
-    /// <param name="first">Bucket of the region.</param>
-    /// <param name="region">Its link.</param>
-    /// <param name="hash">That is looked for.</param>
+    /// <param name="first">The region's first bucket.</param>
+    /// <param name="region">The link that describes the region.</param>
+    /// <param name="hash">The hash to look up.</param>
     public void Begin(ulong* first, Link region, ulong hash)
     {
         _tag = Region.TagOf(hash, region);
@@ -38,20 +39,20 @@ internal unsafe struct BucketWalk
 
     public void End() => _bucket = null;
 
-    /// <summary>There is a bucket to look at.</summary>
+    /// <summary>Whether a bucket remains to be probed.</summary>
     public readonly bool IsActive => _bucket != null;
 
-    /// <summary>Entries of the home bucket went to overflow buckets.</summary>
+    /// <summary>Whether the home bucket has overflow buckets.</summary>
     public readonly bool HasOverflow => _home != null && Bucket.Overflow(_home) != 0;
 
-    /// <summary>Asks the processor to load the bucket.</summary>
+    /// <summary>Prefetches the current bucket into the CPU cache.</summary>
     public readonly void Prefetch()
     {
         if (Sse.IsSupported && _bucket != null)
             Sse.Prefetch0(_bucket);
     }
 
-    /// <summary>The first entry in the bucket whose tag matches.</summary>
+    /// <summary>Finds the first entry in the current bucket whose tag (partial hash) matches.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public readonly bool TryMatch(out ulong* entry)
     {
@@ -60,7 +61,7 @@ internal unsafe struct BucketWalk
         return matches != 0;
     }
 
-    /// <summary>Goes to the next bucket that an entry of the hash may be in; false: there is none.</summary>
+    /// <summary>Moves to the next bucket that may contain the hash. Returns false if there is none.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext()
     {

@@ -2,16 +2,19 @@ using System.Numerics;
 
 namespace Torc.Storage.Directory;
 
-/// <summary>Walks the addresses whose tag matches a hash: nearly always none or one. Valid until the directory changes.</summary>
+/// <summary>
+/// Enumerates the record addresses whose tag (partial hash) matches a hash. There is almost never more than one. The
+/// enumerator is valid until the directory changes.
+/// </summary>
 public unsafe ref struct CandidateEnumerator
 {
     private readonly DirectoryLines _lines;
-    private readonly ulong* _first; // of the region
+    private readonly ulong* _first; // the region's first bucket
     private readonly ulong* _home;
     private readonly uint _tag;
     private ulong* _bucket;
     private uint _matches;
-    private int _bucketsLeft; // of the region, this one included; 0 when in the overflow
+    private int _bucketsLeft; // includes the current bucket; 0 while following the overflow chain
     private readonly ulong* _last;
 
     internal CandidateEnumerator(DirectoryLines lines, Link link, ulong hash)

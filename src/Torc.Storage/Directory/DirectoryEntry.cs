@@ -1,4 +1,4 @@
 namespace Torc.Storage.Directory;
 
-/// <summary>One entry to fill a <see cref="KeyDirectory"/> with.</summary>
+/// <summary>A key's hash and the address of its record, for bulk loading a <see cref="KeyDirectory"/>.</summary>
 public readonly record struct DirectoryEntry(ulong Hash, long Address);

@@ -4,16 +4,18 @@ using Torc.Base;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// Builds a whole directory from entries in ascending order of hash: each region is made once, in its final size, with fresh tags, and
-/// each branch once, in its final width. The result is one that inserts could have led to. Inserting sorted entries one by one
-/// would split each region many times over and leave narrow, deep branches.
+/// Bulk loads a <see cref="KeyDirectory"/> from entries sorted by hash. Each region (leaf) and each branch is allocated
+/// once, at its final size, and the result is a structure that ordinary inserts could have produced. Inserting sorted
+/// entries one by one would split each region many times and leave narrow, deep branches.
 /// </summary>
 internal unsafe struct DirectoryFill(DirectoryLines lines)
 {
-    /// <summary>A region of more entries would be due to split.</summary>
+    /// <summary>The maximum number of entries that a region can hold without being due for a split.</summary>
     private static readonly int RegionEntriesMax = RegionSizes.GrowAt(Region.BucketsMax) - 1;
 
-    /// <summary>The link to what holds the entries, all of which share their first <paramref name="depth"/> bits.</summary>
+    /// <summary>
+    /// Builds a subtree and returns its link. All hashes must share their first <paramref name="depth"/> bits.
+    /// </summary>
     public readonly Link Build(ReadOnlySpan<DirectoryEntry> sorted, int depth)
     {
         if (IsOneRegion(sorted))
@@ -26,10 +28,10 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
 
     private static bool IsOneRegion(ReadOnlySpan<DirectoryEntry> sorted) => sorted.Length <= RegionEntriesMax || !CanBeParted(sorted);
 
-    /// <summary>Whether splits could part the entries; if not, they share a region with overflow buckets.</summary>
+    /// <summary>Whether splits can separate the hashes. If not, they share a region with overflow buckets.</summary>
     private static bool CanBeParted(ReadOnlySpan<DirectoryEntry> sorted) => (sorted[0].Hash ^ sorted[^1].Hash) >> (64 - RegionReshape.DepthMax) != 0;
 
-    // Recursion is bounded by the fanout bits of one branch, and by DepthMax over all.
+    // The recursion depth is bounded by the fanout bits within one branch, and by DepthMax overall.
     private readonly void FillLinks(ReadOnlySpan<DirectoryEntry> sorted, int depth, Span<ulong> links)
     {
         if (IsOneRegion(sorted))
@@ -48,7 +50,10 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         }
     }
 
-    /// <summary>As many bits as the most crowded part needs, while enough of the links lead somewhere of their own.</summary>
+    /// <summary>
+    /// Chooses a branch's fanout: as many hash bits as the fullest subrange needs, provided that enough of the links
+    /// point to distinct children.
+    /// </summary>
     private static int FanoutBitsOf(ReadOnlySpan<DirectoryEntry> sorted, int depth)
     {
         int bits = KeyDirectory.FanoutBitsMin;
@@ -58,7 +63,7 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         return bits;
     }
 
-    /// <summary>The regions that a branch of so many bits would lead to, and whether one of them is too large.</summary>
+    /// <summary>Counts the children of a branch with the given fanout bits, and reports if any is too large.</summary>
     private static int CountRegions(ReadOnlySpan<DirectoryEntry> sorted, int depth, int bits, out bool needsMore)
     {
         needsMore = !IsOneRegion(sorted);
@@ -71,7 +76,9 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         return low + high;
     }
 
-    /// <summary>The first entry whose hash has the bit after the first <paramref name="depth"/> set.</summary>
+    /// <summary>
+    /// Returns the index of the first entry whose hash has a 1 after its first <paramref name="depth"/> bits.
+    /// </summary>
     private static int Middle(ReadOnlySpan<DirectoryEntry> sorted, int depth)
     {
         ulong bit = 1UL << (63 - depth);
@@ -87,7 +94,7 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         return low;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery is over before a tier above the first is reached.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery ends before tiered JIT would optimize this.
     private readonly Link BuildRegion(ReadOnlySpan<DirectoryEntry> sorted, int depth)
     {
         Region region = Region.Rent(lines, sorted.Length, depth, Math.Max(0, depth - RegionReshape.TagStartMax));

@@ -1,13 +1,15 @@
 namespace Torc.Storage.Directory;
 
-/// <summary>The lines of a <see cref="BucketArena"/> that one directory holds, counted.</summary>
+/// <summary>
+/// Allocates cache lines from a <see cref="BucketArena"/> for one key directory, and tracks their size.
+/// </summary>
 internal sealed unsafe class DirectoryLines(BucketArena arena)
 {
     public long Bytes { get; private set; }
 
     public BucketArena Arena => arena;
 
-    /// <summary>Takes neighbouring lines, all zero.</summary>
+    /// <summary>Allocates consecutive, zeroed lines and returns the number of the first.</summary>
     public uint RentCleared(int lines)
     {
         uint line = arena.Rent(lines);

@@ -4,9 +4,11 @@ using System.Runtime.Intrinsics.X86;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// The way from a hash to the address of its record, a step for each load: the link that leads to the region, then the home bucket, then those that the key
-/// may have spilled to. Each step looks at what the one before has asked the processor for, and asks for the next. Holds no references, so that many can lie
-/// side by side, and is filled where it lies: to copy it waits for the stores that made it. Valid until the directory changes.
+/// A key directory lookup that advances by one memory load per step, so that the cache misses of many lookups overlap.
+/// It visits the link to the key's region (leaf), the home bucket, and then the buckets into which the key may have
+/// spilled. Each step reads the memory that the previous step prefetched, and prefetches the next.
+/// The struct has no managed references, so it can be stored in bulk. It is initialized in place, because copying it
+/// would stall on the preceding stores. It is valid until the directory changes.
 /// </summary>
 internal unsafe struct DirectoryPrefetch
 {
@@ -15,11 +17,11 @@ internal unsafe struct DirectoryPrefetch
 
     public ulong Hash { get; private set; }
 
-    /// <summary>There is more to look at.</summary>
+    /// <summary>Whether the lookup has more steps.</summary>
     public readonly bool IsUnderWay => _link != null || _walk.IsActive;
 
-    /// <param name="link">That leads on, in the root branch.</param>
-    /// <param name="hash">Of the key.</param>
+    /// <param name="link">The root branch's link for this hash.</param>
+    /// <param name="hash">The key's hash.</param>
     public void Begin(ulong* link, ulong hash)
     {
         Hash = hash;
@@ -29,9 +31,9 @@ internal unsafe struct DirectoryPrefetch
             Sse.Prefetch0(link);
     }
 
-    /// <param name="first">Bucket of the only region.</param>
-    /// <param name="region">Its link.</param>
-    /// <param name="hash">Of the key.</param>
+    /// <param name="first">The first bucket of a directory that has only one region.</param>
+    /// <param name="region">The link that describes the region.</param>
+    /// <param name="hash">The key's hash.</param>
     public void Begin(ulong* first, Link region, ulong hash)
     {
         Hash = hash;
@@ -40,14 +42,16 @@ internal unsafe struct DirectoryPrefetch
         _walk.Prefetch();
     }
 
-    /// <summary>There is nothing to look at.</summary>
+    /// <summary>Ends the lookup.</summary>
     public void End()
     {
         _link = null;
         _walk.End();
     }
 
-    /// <summary>One step. True: this entry matches the hash, and the way has ended.</summary>
+    /// <summary>
+    /// Performs one step. Returns true, and ends the lookup, if it found an entry that matches the hash.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Advance(BucketArena lines, out ulong* entry)
     {
@@ -70,7 +74,7 @@ internal unsafe struct DirectoryPrefetch
     private void BeginWalk(BucketArena lines)
     {
         var link = new Link(*_link);
-        while (link.IsBranch) // below the root they are few
+        while (link.IsBranch) // branches below the root are rare, so they are not prefetched
             link = new Link(((ulong*)lines.Pointer(link.Line))[link.IndexOf(Hash)]);
         _link = null;
         if (link.Buckets == 0)

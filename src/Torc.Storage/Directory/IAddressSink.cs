@@ -1,6 +1,8 @@
 namespace Torc.Storage.Directory;
 
-/// <summary>Takes the addresses that a scan of a <see cref="KeyDirectory"/> meets. It must not change that directory.</summary>
+/// <summary>
+/// Receives the record addresses in a scan of a <see cref="KeyDirectory"/>, which it must not modify.
+/// </summary>
 public interface IAddressSink
 {
     void Visit(long address);

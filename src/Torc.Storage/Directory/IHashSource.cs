@@ -1,11 +1,14 @@
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// Where a <see cref="KeyDirectory"/> finds the full hash of an entry again, when the bits kept in its tag no longer
-/// tell entries apart. Asked for the entries of one region at a time.
+/// Provides the full hashes of entries to a <see cref="KeyDirectory"/>. The directory stores only part of each hash,
+/// and needs more bits when it splits a region (leaf) whose stored bits no longer distinguish the entries.
 /// </summary>
 public interface IHashSource
 {
-    /// <summary>The 64-bit hash of the key at <paramref name="address"/>. False: the record is not in memory; the directory puts its split off.</summary>
+    /// <summary>
+    /// Gets the 64-bit hash of the key at <paramref name="address"/>. Returns false if the record is not in memory, in
+    /// which case the directory postpones the split.
+    /// </summary>
     bool TryHashOf(long address, out ulong hash);
 }

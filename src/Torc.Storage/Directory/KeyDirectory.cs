@@ -5,26 +5,27 @@ using Torc.Base;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// From a key's 64-bit hash to the addresses of the records that may hold it: one per (keyspace, partition), off-heap,
-/// ordered by the hash's high bits, so that the keys of a hash range are a contiguous run.
+/// An off-heap index from a key's 64-bit hash to the addresses of the records that may hold the key. There is one per
+/// (keyspace, partition). It is ordered by the high bits of the hash, so the keys of a hash range are contiguous.
 /// <code>
 ///  root ──► region                                 up to 73 keys: a region of 1 to 12 cache-line buckets
 ///  root ──► branch of 2^3 … 2^9 links ──► region   then an extendible hash table (Fagin et al., 1979) over regions,
 ///                                 └─────► branch   by the next 3 to 9 hash bits, and so on
 /// </code>
-/// A full region grows by a bucket, or splits in two; a branch whose links run out doubles, while enough of its
-/// links are in use, or gets a branch below it. So one insert moves at most one region's entries a few times over and
-/// copies at most 512 links, whatever the size; and since each region grows by its own count, the work is spread over
-/// the inserts. Lookups cost one link, nearly always cached, and one bucket.
+/// A full region grows by one bucket or splits in two. A branch that runs out of links doubles if it is dense enough,
+/// and otherwise gets a child branch. Regardless of the directory's size, one insert therefore moves at most one
+/// region's entries a few times and copies at most 512 links. Regions grow independently, which spreads the work over
+/// many inserts. A lookup reads one link, which is almost always cached, and one bucket.
 /// <para>
-/// Invariants: a region of depth d holds exactly the entries whose hashes start with the d bits that lead to it; an entry
-/// knows the 24 hash bits from its region's tag start on, which is at most d, so its place within the region and the side of a split
-/// follow from them. When they run out (or after ten splits, to keep lookups exact) the <see cref="IHashSource"/> gives new ones;
-/// while it cannot, the region takes overflow buckets and asks again each time that one fills.
+/// Invariants: a region of depth d holds exactly the entries whose hashes start with its d-bit prefix. Each entry
+/// stores a tag of 24 hash bits that starts at or before bit d, so the tag determines the entry's bucket and its side
+/// in a split. When the tag bits run out (or after ten splits, to keep false matches rare), the
+/// <see cref="IHashSource"/> supplies new tags. If it cannot, the region adds overflow buckets and retries whenever one
+/// fills up.
 /// </para>
 /// <para>
-/// Why not linear hashing over one ordered array: inserting a bucket in the middle of an order moves all that follow.
-/// Why not one table doubled in place: a pause, and twice the memory during it.
+/// Linear hashing over one ordered array is not used, because inserting a bucket in the middle would move all later
+/// buckets. Doubling a single table would cause a pause and temporarily need twice the memory.
 /// </para>
 /// </summary>
 public sealed unsafe class KeyDirectory : IDisposable
@@ -32,10 +33,13 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// <summary>Addresses are in [0, AddressesMax): 40 bits.</summary>
     public const long AddressesMax = 1L << Bucket.AddressBits;
 
-    internal const int FanoutBitsMin = 3; // one line
-    internal const int FanoutBitsMax = 9; // 64 lines, the longest run that the arena gives
+    internal const int FanoutBitsMin = 3; // one cache line
+    internal const int FanoutBitsMax = 9; // 64 cache lines, the arena's largest allocation
 
-    /// <summary>A branch doubles while at least one in so many of its links leads somewhere of its own; skewed hashes would double it for nothing.</summary>
+    /// <summary>
+    /// A branch doubles only if it has at most this many links per distinct child. Otherwise skewed hashes would keep
+    /// doubling it without benefit.
+    /// </summary>
     internal const int SparseLinksMax = 4;
 
     private readonly IHashSource _hashes;
@@ -53,7 +57,7 @@ public sealed unsafe class KeyDirectory : IDisposable
 
     public long Count { get; private set; }
 
-    /// <summary>Tells it from every other of its arena.</summary>
+    /// <summary>The directory's ID, which is unique within its arena.</summary>
     internal int Number { get; }
 
     /// <summary>Native memory of this directory's own buckets and branches.</summary>
@@ -62,7 +66,7 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// <summary>The addresses whose tag matches; the caller compares keys. Valid until the directory changes.</summary>
     public CandidateEnumerator Candidates(ulong hash) => new(_lines, RegionLinkOf(hash), hash);
 
-    /// <summary>Asks the processor to load the home bucket of a hash; call it for a batch of keys before probing them.</summary>
+    /// <summary>Prefetches the home bucket of a hash. Call it for a batch of keys before probing them.</summary>
     public void Prefetch(ulong hash)
     {
         Link link = RegionLinkOf(hash);
@@ -72,7 +76,9 @@ public sealed unsafe class KeyDirectory : IDisposable
         Sse.Prefetch0(region.At(region.HomeOf(region.TagOf(hash))));
     }
 
-    /// <summary>Asks the processor for the first memory on the way to the bucket of a hash. <see cref="DirectoryPrefetch.Advance"/> goes on from there.</summary>
+    /// <summary>
+    /// Starts a stepwise prefetch of a hash's bucket, which <see cref="DirectoryPrefetch.Advance"/> continues.
+    /// </summary>
     internal void Approach(ulong hash, ref DirectoryPrefetch way)
     {
         var root = new Link(_root);
@@ -85,8 +91,9 @@ public sealed unsafe class KeyDirectory : IDisposable
     }
 
     /// <summary>
-    /// The first address whose tag matches, in the region's own buckets: nearly always the key's, when it has one. When none is
-    /// found, <paramref name="isAbsent"/> says whether that is sure, or overflow buckets are still to be looked through.
+    /// Finds the first address with a matching tag, ignoring overflow buckets. If the key exists, this is almost always
+    /// its address. If there is no match, <paramref name="isAbsent"/> is true unless overflow buckets remain to be
+    /// searched.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryGuess(ulong hash, out long address, out bool isAbsent)
@@ -125,7 +132,7 @@ public sealed unsafe class KeyDirectory : IDisposable
         Count = sorted.Length;
     }
 
-    /// <summary>Moves an entry to a new address. False: it was not there, and nothing changed.</summary>
+    /// <summary>Changes an entry's address. Returns false if the entry does not exist.</summary>
     public bool Replace(ulong hash, long oldAddress, long newAddress)
     {
         Check.That((ulong)newAddress < (ulong)AddressesMax);
@@ -139,7 +146,7 @@ public sealed unsafe class KeyDirectory : IDisposable
         return region.Replace(region.TagOf(hash), oldAddress, newAddress);
     }
 
-    /// <summary>Removes an entry. False: it was not there.</summary>
+    /// <summary>Removes an entry. Returns false if the entry does not exist.</summary>
     public bool Remove(ulong hash, long address)
     {
         LinkRun place = Descend(hash, out _);
@@ -171,16 +178,20 @@ public sealed unsafe class KeyDirectory : IDisposable
     }
 
     /// <summary>
-    /// Visits every entry whose hash may be in [<paramref name="fromHash"/>, end) in no order within it, where end is returned
-    /// and chosen so that about <paramref name="budget"/> entries are visited (a region more at most); 0 means that the hash space is
-    /// finished. Tags hold only a part of the hash, so the sink may meet entries just outside of the range: it filters by the real hash.
-    /// Entries that are there during a whole series of scans are visited in it, whatever changes between the calls.
+    /// Visits, in no particular order, every entry whose hash may be in [<paramref name="fromHash"/>, end), and returns
+    /// end, or 0 at the end of the hash space. The end is chosen so that about <paramref name="budget"/> entries are
+    /// visited, plus at most one region. Tags hold only part of the hash, so the sink may receive entries just outside
+    /// the range and must filter by the full hash. An entry that exists throughout a series of calls is always visited,
+    /// even if the directory changes between them.
     /// </summary>
     public ulong Scan<TSink>(ulong fromHash, int budget, ref TSink sink)
         where TSink : IAddressSink, allows ref struct =>
         Scan(fromHash, endHash: 0, budget, ref sink);
 
-    /// <summary>The same within [<paramref name="fromHash"/>, <paramref name="endHash"/>); returns <paramref name="endHash"/> when that range is finished. 0 is the end of the hash space.</summary>
+    /// <summary>
+    /// Scans within [<paramref name="fromHash"/>, <paramref name="endHash"/>), and returns <paramref name="endHash"/>
+    /// when that range is finished. 0 means the end of the hash space.
+    /// </summary>
     public ulong Scan<TSink>(ulong fromHash, ulong endHash, int budget, ref TSink sink)
         where TSink : IAddressSink, allows ref struct
     {
@@ -193,14 +204,16 @@ public sealed unsafe class KeyDirectory : IDisposable
             ulong tail = ulong.MaxValue >> link.Depth;
             spent += Math.Max(1, Visit(link, at & ~tail, fromHash, endHash, ref sink));
             ulong last = at | tail;
-            if (last >= endHash - 1) // for an end of 0 that is the last hash of all
+            if (last >= endHash - 1) // an endHash of 0 wraps around to the largest hash
                 return endHash;
             at = last + 1;
         }
         return at;
     }
 
-    /// <summary>Drops every entry and gives the memory back to the arena. Costs time by the number of regions.</summary>
+    /// <summary>
+    /// Removes all entries and returns the memory to the arena, in time linear in the number of regions.
+    /// </summary>
     public void Clear()
     {
         Free(new Link(_root));
@@ -244,7 +257,9 @@ public sealed unsafe class KeyDirectory : IDisposable
         return link;
     }
 
-    /// <summary>The place of the region of a hash, and of the branch above it (empty for none).</summary>
+    /// <summary>
+    /// Finds the links that point to a hash's region, and to its parent branch (empty if it has none).
+    /// </summary>
     private LinkRun Descend(ulong hash, out LinkRun parent)
     {
         parent = default;
@@ -261,7 +276,9 @@ public sealed unsafe class KeyDirectory : IDisposable
         return place;
     }
 
-    /// <summary>Grows or splits the region when it is due. True: something changed, so the place has to be found again.</summary>
+    /// <summary>
+    /// Grows or splits the region if necessary. Returns true if it did, so the caller must descend again.
+    /// </summary>
     private bool TryMakeRoom(ulong hash, LinkRun place, LinkRun parent)
     {
         Link link = place.Link;
@@ -274,7 +291,7 @@ public sealed unsafe class KeyDirectory : IDisposable
             return true;
         }
 
-        // A split that was put off is tried again when the region is full, and then with each further overflow bucket.
+        // A postponed split is retried when the region is full, and then before each new overflow bucket.
         var region = new Region(_lines, link);
         if (link.Count != growAt && !region.NeedsOverflowLine(region.TagOf(hash)))
             return false;
@@ -286,7 +303,7 @@ public sealed unsafe class KeyDirectory : IDisposable
         return true;
     }
 
-    /// <summary>Makes two links or more lead to the region that one link leads to.</summary>
+    /// <summary>Prepares to split a region that has a single link, by doubling its parent or adding a branch.</summary>
     private LinkRun Widen(ulong hash, LinkRun place, LinkRun parent)
     {
         if (parent.Length > 0 && parent.Link.FanoutBits < FanoutBitsMax && IsDense(parent.Link))

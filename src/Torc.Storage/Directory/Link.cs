@@ -3,15 +3,15 @@ using Torc.Base;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// Eight bytes that say where a region or a branch of a <see cref="KeyDirectory"/> lies and how to read it, so that a
-/// lookup needs no other memory before the bucket itself. Zero is an empty region of the whole hash space.
+/// An eight-byte pointer to a region (leaf) or branch of a <see cref="KeyDirectory"/>. It includes the target's
+/// metadata, so a lookup reads no header before the bucket. Zero is an empty region that covers all hashes.
 /// <code>
-///  bits  0..31  line     where it starts in the BucketArena; 0 when the region has no bucket
-///       32..36  buckets  of a region: 0..12
-///       37..43  depth    hash bits that all keys below here share: 0..60
-///       44..48  spent    of a region: leading bits of its tags that depth makes equal, so they tell nothing: 0..20
-///       49..55  count    of a region: entries in its buckets (not in overflow lines): 0..84
-///       56..59  fanout   of a branch: it holds 2^fanout links; 0 for a region
+///  bits  0..31  line     the first cache line in the BucketArena; 0 if the region has no buckets
+///       32..36  buckets  the number of buckets in a region: 0..12
+///       37..43  depth    the length of the hash prefix that all keys in the subtree share: 0..60
+///       44..48  spent    the leading bits of a region's tags (partial hashes) that are in that prefix: 0..20
+///       49..55  count    the number of entries in a region, excluding overflow buckets: 0..84
+///       56..59  fanout   a branch has 2^fanout links; 0 for a region
 /// </code>
 /// </summary>
 internal readonly record struct Link(ulong Word)
@@ -47,9 +47,12 @@ internal readonly record struct Link(ulong Word)
 
     public Link WithCount(int count) => new((Word & ~(0x7FUL << 49)) | (ulong)count << 49);
 
-    /// <summary>Which link of this branch leads to a hash.</summary>
+    /// <summary>Returns the index of this branch's link for a hash.</summary>
     public int IndexOf(ulong hash) => (int)(hash << Depth >> (64 - FanoutBits));
 
-    /// <summary>How many neighbouring links of this branch are the same as <paramref name="child"/>, since it is shallower than the branch's reach.</summary>
+    /// <summary>
+    /// Returns how many adjacent links of this branch point to <paramref name="child"/>. There are several if the
+    /// child's prefix is shorter than the hash bits that the branch resolves.
+    /// </summary>
     public int RunOf(Link child) => 1 << (Depth + FanoutBits - child.Depth);
 }

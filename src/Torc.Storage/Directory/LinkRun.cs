@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// The place of a link: the equal neighbours in a branch that all lead to it, or the root of a directory. The count of a
-/// region is kept in the first of them only.
+/// A reference to all links that point to one node of a <see cref="KeyDirectory"/>: either a run of adjacent links in a
+/// branch, or the root link. Only the first link of a run has an up-to-date entry count.
 /// </summary>
 internal readonly ref struct LinkRun(ref ulong first, int length)
 {

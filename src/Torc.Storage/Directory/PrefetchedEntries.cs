@@ -3,13 +3,13 @@ using System.Runtime.CompilerServices;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// Where approaches found the entries of their keys lately: the look-up that an approach was for, and the change that follows, need not walk the directory again.
-/// A place is by the low bits of a hash, and the last one stays. It is right while the directory has the shape that it had (<see cref="BucketArena.Shape"/>: no
-/// bucket has moved, no entry was taken out) and the entry says what it said.
+/// Caches the key directory entries that recent prefetches found, so that the following lookup and update need not
+/// search the directory again. The cache is direct-mapped by the low bits of the hash. A slot is valid while no bucket
+/// has moved, no entry has been removed (see <see cref="BucketArena.Shape"/>), and the entry itself is unchanged.
 /// </summary>
 internal sealed unsafe class PrefetchedEntries(BucketArena arena)
 {
-    /// <summary>Some times as many as approach together.</summary>
+    /// <summary>The number of slots, which is several times the number of keys that are prefetched together.</summary>
     private const int Places = 128;
 
     private readonly Place[] _places = new Place[Places];
@@ -24,7 +24,7 @@ internal sealed unsafe class PrefetchedEntries(BucketArena arena)
         place.Word = *entry;
     }
 
-    /// <summary>The entry that an approach of this hash found, or null.</summary>
+    /// <summary>Returns the entry that a prefetch found for this hash, or null if none is cached.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong* Find(KeyDirectory directory, ulong hash)
     {
@@ -40,6 +40,6 @@ internal sealed unsafe class PrefetchedEntries(BucketArena arena)
         public ulong* Entry;
         public ulong Word;
         public long Shape;
-        public int Directory; // 0 in a place that was never taken
+        public int Directory; // the directory's ID, or 0 in an unused slot
     }
 }

@@ -4,15 +4,15 @@ using Torc.Base;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// The keys of one hash prefix: a small table of 0 to 12 neighbouring buckets, ordered by the hash. Bucket i of n is home
-/// to the i-th n-th part of the region's hash space; n need not be a power of two, so a region grows by one
-/// bucket at a time, and all but small ones stay between 74 and 88 percent full. An entry whose home is full goes to the next bucket
-/// with room, cyclically; only when every bucket is full and the region can neither grow nor split does it go to an
-/// overflow bucket chained to its home.
-/// <para>Invariant: an entry's home follows from its tag alone, so growing asks nobody for hashes.</para>
+/// A leaf of a <see cref="KeyDirectory"/>, with the keys of one hash prefix in 0 to 12 adjacent buckets. The region's
+/// hash range is divided evenly among its buckets, in order, which gives each entry a home bucket. The bucket count
+/// need not be a power of two, so a region grows by one bucket at a time, and all but small regions stay 74 to 88
+/// percent full. If its home is full, an entry spills into the next bucket with room, wrapping around. An overflow
+/// bucket is chained to the home only if all buckets are full and the region can neither grow nor split.
+/// <para>Invariant: an entry's tag (partial hash) determines its home, so growing never needs full hashes.</para>
 /// <para>
-/// Why not a chain per bucket as the ordinary case: at this load a quarter of the buckets would hold a second line for
-/// an entry or two, which is both more memory and a second, dependent miss.
+/// Chaining is only a fallback, because at this load a quarter of the buckets would need a second cache line for one or
+/// two entries, which costs both memory and a second, dependent cache miss.
 /// </para>
 /// </summary>
 internal unsafe ref struct Region
@@ -31,10 +31,12 @@ internal unsafe ref struct Region
         Link = link;
     }
 
-    /// <summary>What the link to this region has to be, count included.</summary>
+    /// <summary>
+    /// The region's current link, including its entry count. The caller must store it after a change.
+    /// </summary>
     public Link Link { get; private set; }
 
-    /// <summary>A new, empty region with room for <paramref name="entries"/>, as far as regions go.</summary>
+    /// <summary>Allocates an empty region for <paramref name="entries"/> entries, up to the maximum size.</summary>
     public static Region Rent(DirectoryLines lines, int entries, int depth, int spent)
     {
         int buckets = RegionSizes.For(entries);
@@ -42,7 +44,7 @@ internal unsafe ref struct Region
         return new Region(lines, Link.Region(line, buckets, depth, spent, count: 0));
     }
 
-    /// <summary>Gives back the buckets and the overflow buckets.</summary>
+    /// <summary>Frees the buckets, including overflow buckets.</summary>
     public void Return()
     {
         for (int index = 0; index < Link.Buckets; index++)
@@ -138,7 +140,7 @@ internal unsafe ref struct Region
         return RemoveOverflow(At(home), entry);
     }
 
-    /// <summary>Entries in overflow buckets.</summary>
+    /// <summary>Counts the entries in overflow buckets.</summary>
     public readonly int CountOverflow()
     {
         int count = 0;
@@ -150,7 +152,7 @@ internal unsafe ref struct Region
         return count;
     }
 
-    /// <summary>All entries, in no order. The region must not change meanwhile.</summary>
+    /// <summary>Enumerates all entries in no particular order. The region must not change during enumeration.</summary>
     public readonly RegionEntries Entries() => new(_lines, this);
 
     private readonly int Next(int index) => index + 1 == Link.Buckets ? 0 : index + 1;

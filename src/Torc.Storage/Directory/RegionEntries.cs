@@ -2,13 +2,15 @@ using System.Numerics;
 
 namespace Torc.Storage.Directory;
 
-/// <summary>Walks all entries of a region, overflow included, in no order.</summary>
+/// <summary>
+/// Enumerates all entries of a <see cref="Region"/>, including overflow buckets, in no particular order.
+/// </summary>
 internal unsafe ref struct RegionEntries
 {
     private readonly DirectoryLines _lines;
     private readonly Region _region;
     private ulong* _bucket;
-    private uint _left; // entries of the bucket still to come
+    private uint _left; // bit mask of the current bucket's unvisited entries
     private int _index;
 
     public RegionEntries(DirectoryLines lines, Region region)

@@ -3,24 +3,33 @@ using Torc.Base;
 namespace Torc.Storage.Directory;
 
 /// <summary>
-/// Moves the entries of one region into a larger or smaller one, or into two halves. This is all the rehashing there
-/// is: at most <see cref="Region.EntriesMax"/> entries a time, overflow of colliding hashes apart.
+/// Resizes or splits a region, which is a leaf of a <see cref="KeyDirectory"/>. This is the only rehashing that the
+/// directory does, and it moves at most <see cref="Region.EntriesMax"/> entries at a time, plus any overflow.
+/// Each entry stores a tag of 24 hash bits. Every split "spends" one tag bit, which is then the same for all entries of
+/// a region, so tags must occasionally be refreshed from the full hashes.
 /// </summary>
 internal static class RegionReshape
 {
-    /// <summary>Hash bits that a region's keys may share. The four bits after them still order its buckets.</summary>
+    /// <summary>The longest hash prefix of a region. It leaves four bits for choosing a bucket.</summary>
     public const int DepthMax = 60;
 
-    /// <summary>The last place where a tag may start and still be full of hash bits.</summary>
+    /// <summary>The last bit position at which a full tag still fits within the hash.</summary>
     public const int TagStartMax = 64 - Bucket.TagBits;
 
-    /// <summary>From so many spent bits on a split asks for fresh tags: 14 bits still tell entries apart, about one false candidate in 1,500 lookups.</summary>
+    /// <summary>
+    /// A split tries to refresh the tags once this many bits are spent. The remaining 14 bits give about one false
+    /// match per 1,500 lookups.
+    /// </summary>
     private const int SpentGoal = 10;
 
-    /// <summary>With so many spent bits a split has to have fresh tags: four bits are left, just enough to order the buckets.</summary>
+    /// <summary>
+    /// A split must refresh the tags at this many spent bits, as the last four are needed to pick a bucket.
+    /// </summary>
     private const int SpentMax = 20;
 
-    /// <summary>Rebuilds a region in the size that suits its entries and so many more. The old link is void afterwards.</summary>
+    /// <summary>
+    /// Rebuilds a region with room for <paramref name="more"/> additional entries. Invalidates the old link.
+    /// </summary>
     public static Link Resize(DirectoryLines lines, Link old, int more)
     {
         var from = new Region(lines, old);
@@ -32,8 +41,8 @@ internal static class RegionReshape
     }
 
     /// <summary>
-    /// Splits a region by the next hash bit; the old link is void afterwards. False, and nothing changed: more bits would
-    /// not part the entries, or the bits are known only to records that are not in memory now.
+    /// Splits a region by the next hash bit, which invalidates the old link. Returns false without changes if more bits
+    /// would not separate the entries, or if it needs the hashes of records that are not in memory.
     /// </summary>
     public static bool TrySplit(DirectoryLines lines, IHashSource hashes, Link old, out Link left, out Link right)
     {
@@ -69,7 +78,10 @@ internal static class RegionReshape
 
     private static bool IsHigh(uint tag, Link link) => (tag >> (Bucket.TagBits - 1 - link.Spent) & 1) != 0;
 
-    /// <summary>Counts the entries on either side of the next bit, and says whether the tags alone could part them sooner or later.</summary>
+    /// <summary>
+    /// Counts the entries on each side of the split, and returns whether this or a later split can separate them using
+    /// only their tags.
+    /// </summary>
     private static bool TagsDiffer(in Region region, out int leftCount, out int rightCount)
     {
         uint all = 0, any = 0;
@@ -88,7 +100,9 @@ internal static class RegionReshape
         return any >> (Bucket.TagBits - SpentMax) != 0;
     }
 
-    /// <summary>True when all hashes are to be had, and splits within <see cref="DepthMax"/> would part them.</summary>
+    /// <summary>
+    /// Whether all full hashes are available and differ within their first <see cref="DepthMax"/> bits.
+    /// </summary>
     private static bool HashesDiffer(in Region region, IHashSource hashes)
     {
         ulong first = 0, any = 0;
@@ -108,8 +122,9 @@ internal static class RegionReshape
     private static uint FreshTag(IHashSource hashes, ulong entry, int oldStart, int newStart)
     {
         bool known = hashes.TryHashOf(Bucket.AddressOf(entry), out ulong hash);
-        Check.That(known); // It was known a moment ago, and nothing was evicted since.
-        Check.That((uint)(hash << oldStart >> Bucket.AddressBits) == Bucket.TagOf(entry)); // Else the key would be filed where nobody looks.
+        Check.That(known); // HashesDiffer just read it, and nothing has been evicted since.
+        // The hash must match the old tag, or the key would move to a bucket where lookups cannot find it.
+        Check.That((uint)(hash << oldStart >> Bucket.AddressBits) == Bucket.TagOf(entry));
         return (uint)(hash << newStart >> Bucket.AddressBits);
     }
 }

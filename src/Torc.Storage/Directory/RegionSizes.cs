@@ -1,15 +1,20 @@
 namespace Torc.Storage.Directory;
 
-/// <summary>How many buckets a region has for how many entries.</summary>
+/// <summary>The load factors at which a <see cref="Region"/> grows and shrinks.</summary>
 internal static class RegionSizes
 {
-    /// <summary>Entries from which a region of so many buckets should grow: seven eighths, but small ones fill up.</summary>
+    /// <summary>
+    /// Returns the entry count at which a region grows: 7/8 of its capacity, or all of it if it is small.
+    /// </summary>
     public static int GrowAt(int buckets) => buckets <= 2 ? buckets * Bucket.Entries : buckets * Bucket.Entries * 7 / 8;
 
-    /// <summary>Entries below which a region should shrink: three eighths.</summary>
+    /// <summary>Returns the entry count below which a region shrinks: 3/8 of its capacity.</summary>
     public static int ShrinkBelow(int buckets) => Math.Max(buckets * Bucket.Entries * 3 / 8, 1);
 
-    /// <summary>The fewest buckets that hold so many entries without being due to grow; the most there are, when none do; 0 for none.</summary>
+    /// <summary>
+    /// Returns the smallest bucket count that holds the entries without being due to grow, up to the maximum. Zero
+    /// entries need no buckets.
+    /// </summary>
     public static int For(int entries)
     {
         if (entries == 0)

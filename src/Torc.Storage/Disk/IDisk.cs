@@ -1,6 +1,6 @@
 namespace Torc.Storage.Disk;
 
-/// <summary>What a disk says to a request that may fail in the ordinary course of things.</summary>
+/// <summary>The result of a disk operation, including the failures that callers are expected to handle.</summary>
 public enum DiskOutcome
 {
     Done,
@@ -13,8 +13,8 @@ public enum DiskOutcome
 }
 
 /// <summary>
-/// A failed sync or write that is not "disk full": what the disk holds is unknown, so the node stops.
-/// A sync is never tried again after it failed (the kernel drops dirty pages it could not write).
+/// A sync or write failed for a reason other than a full disk. The state of the disk is unknown, so the node stops. A
+/// failed sync is never retried, because the kernel drops the dirty pages that it could not write.
 /// </summary>
 public sealed class DiskFailedException : Exception
 {
@@ -33,10 +33,11 @@ public sealed class DiskFailedException : Exception
 public readonly record struct DiskFileInfo(string Name, long Length);
 
 /// <summary>
-/// One directory of files, as the storage engine needs it. Torc.Server implements it over libc, the simulator over
-/// memory with faults. Names are plain file names. Calls block; the engine makes them outside the shard's lock
-/// (recovery excepted). Writes are unsynced until <see cref="IDiskFile.Sync"/>; creations, renames and deletions
-/// until <see cref="SyncDirectory"/>. Every member but the documented outcomes throws <see cref="DiskFailedException"/>.
+/// The storage engine's view of one directory. Torc.Server implements it with libc, and the simulator in memory with
+/// fault injection. Names are plain file names. Calls block, so except during recovery the engine makes them outside
+/// the shard's lock. Writes are not durable until <see cref="IDiskFile.Sync"/>, and creations, renames and deletions
+/// not until <see cref="SyncDirectory"/>. Any failure other than a documented outcome throws
+/// <see cref="DiskFailedException"/>.
 /// </summary>
 public interface IDisk
 {
@@ -46,12 +47,15 @@ public interface IDisk
     /// <summary>Opens an existing file for reading and writing.</summary>
     IDiskFile Open(string name);
 
-    /// <summary>Makes a file of <paramref name="length"/> bytes, all written with zeros (space is really taken), replacing none.</summary>
+    /// <summary>
+    /// Creates a file and writes <paramref name="length"/> zero bytes, so that the space is really allocated. It never
+    /// replaces an existing file.
+    /// </summary>
     DiskOutcome Create(string name, long length, out IDiskFile? file);
 
     /// <summary>
-    /// The same for a file that is synced seldom: it takes its space and reads as zeros, which need not have been written. Making it
-    /// costs much less, the syncs of its first use cost more.
+    /// Like <see cref="Create"/>, but may reserve the space without writing the zeros. That makes creation much cheaper
+    /// and the first syncs more expensive, so it suits files that are rarely synced.
     /// </summary>
     DiskOutcome Allocate(string name, long length, out IDiskFile? file) => Create(name, length, out file);
 
@@ -59,8 +63,11 @@ public interface IDisk
 
     void Delete(string name);
 
-    /// <summary>A segment is about to be removed. False: somebody keeps its file under another name, so it is to be deleted, and never written again.</summary>
-    /// <param name="usedBytes">Where its last record ends.</param>
+    /// <summary>
+    /// Called before a segment is removed. Returns false if its file is still needed under another name (for example by
+    /// a backup), in which case the store must delete it instead of reusing it.
+    /// </summary>
+    /// <param name="usedBytes">The end offset of the segment's last record.</param>
     bool Retire(string name, int usedBytes) => true;
 
     /// <summary>Makes creations, renames and deletions so far durable.</summary>
@@ -75,18 +82,23 @@ public interface IDiskFile : IDisposable
 {
     long Length { get; }
 
-    /// <summary>The disk would keep a new file otherwise, under another key for example: the store compacts such a segment however much of it lives.</summary>
+    /// <summary>
+    /// Whether a new file would be stored differently, for example with another encryption key. The store compacts such
+    /// a segment regardless of how much of it is live.
+    /// </summary>
     bool IsOutdated => false;
 
-    /// <summary>Writes at an offset, growing the file when needed. Full: a part may have been written.</summary>
+    /// <summary>
+    /// Writes at an offset, growing the file if needed. If the disk is full, the write may be partial.
+    /// </summary>
     DiskOutcome Write(long offset, ReadOnlySpan<byte> data);
 
-    /// <summary>Fills the whole span or says <see cref="DiskOutcome.ReadFailed"/>.</summary>
+    /// <summary>Fills the entire span, or returns <see cref="DiskOutcome.ReadFailed"/>.</summary>
     DiskOutcome Read(long offset, Span<byte> into);
 
     /// <summary>
-    /// Fills the whole span without waiting for the disk. False: the system has not all of it in memory, or cannot tell. It may have asked the
-    /// disk for it then, and waits to do so while the disk has very many requests.
+    /// Fills the entire span from the page cache. Returns false if the data is not fully cached or the OS does not
+    /// support such reads. A miss may start readahead, which can block if the disk's queue is full.
     /// </summary>
     bool TryReadAtOnce(long offset, Span<byte> into) => false;
 

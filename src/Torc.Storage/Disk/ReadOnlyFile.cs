@@ -1,6 +1,6 @@
 namespace Torc.Storage.Disk;
 
-/// <summary>A file that nothing changes. It has no room for a write, and to shorten it only hides its end.</summary>
+/// <summary>A file that cannot be modified. Writes report a full disk, and truncation only hides the end.</summary>
 public abstract class ReadOnlyFile(long length) : IDiskFile
 {
     public long Length { get; private set; } = length;
@@ -25,7 +25,7 @@ public abstract class ReadOnlyFile(long length) : IDiskFile
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>The bytes end in front of <see cref="Length"/>.</summary>
+    /// <summary>Reads a range that is known to be within <see cref="Length"/>.</summary>
     protected abstract DiskOutcome ReadWithin(long offset, Span<byte> into);
 
     protected virtual void Close()

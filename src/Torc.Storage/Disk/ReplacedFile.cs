@@ -1,15 +1,18 @@
 namespace Torc.Storage.Disk;
 
 /// <summary>
-/// A small file that is replaced whole. The new bytes are written beside the old file, synced, renamed over it, and the directory synced:
-/// after a power loss at any instant one of the two is there, whole.
+/// Replaces a small file atomically. It writes and syncs a temporary file, renames it over the old file, and syncs the
+/// directory. After a power loss at any point, either the old or the new file is intact.
 /// </summary>
 public static class ReplacedFile
 {
-    /// <summary>The name that a file has until it takes the place of the old one.</summary>
+    /// <summary>Returns the name of the temporary file.</summary>
     public static string TemporaryNameOf(string name) => name + ".new";
 
-    /// <summary>Null when there is no such file, or when it cannot be read whole: then <paramref name="problem"/> says why.</summary>
+    /// <summary>
+    /// Returns the contents, or null if the file is missing or unreadable. For an unreadable file,
+    /// <paramref name="problem"/> gives the reason.
+    /// </summary>
     public static byte[]? Read(IDisk disk, string name, int bytesMax, out string problem)
     {
         problem = "";
@@ -28,7 +31,10 @@ public static class ReplacedFile
         return null;
     }
 
-    /// <summary>Durable when it returns <see cref="DiskOutcome.Done"/>; otherwise the old file is still in place.</summary>
+    /// <summary>
+    /// Replaces the file. It is durable if the result is <see cref="DiskOutcome.Done"/>, and otherwise the old file
+    /// remains.
+    /// </summary>
     public static DiskOutcome Write(IDisk disk, string name, ReadOnlySpan<byte> bytes)
     {
         string temporary = TemporaryNameOf(name);

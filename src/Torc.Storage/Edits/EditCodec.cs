@@ -3,17 +3,23 @@ using Torc.Base;
 
 namespace Torc.Storage.Edits;
 
-/// <summary>What the row of an <see cref="Records.RecordKind.Edit"/> record says: the log offset after the record that it builds on, as an <c>i64</c>, then the <see cref="Difference"/> of the rows.</summary>
+/// <summary>
+/// The payload of an <see cref="Records.RecordKind.Edit"/> record, which logs only the changed part of a row: the log
+/// offset of the end of the base record (<c>i64</c>), followed by the <see cref="Difference"/> between the old and new
+/// rows.
+/// </summary>
 internal static class EditCodec
 {
     public const int HeaderBytes = 8;
 
-    /// <summary>Writes an edit. False: it has more than <paramref name="bytesMax"/> bytes, and what was written means nothing.</summary>
-    /// <param name="before">The row as it was.</param>
-    /// <param name="after">As it is to be.</param>
-    /// <param name="beforeEnd">The log offset after the record that made it what it was.</param>
-    /// <param name="bytesMax">Of the edit.</param>
-    /// <param name="to">Emptied first.</param>
+    /// <summary>
+    /// Encodes an edit. Returns false, leaving invalid output, if it exceeds <paramref name="bytesMax"/>.
+    /// </summary>
+    /// <param name="before">The old row.</param>
+    /// <param name="after">The new row.</param>
+    /// <param name="beforeEnd">The log offset of the end of the record that produced the old row.</param>
+    /// <param name="bytesMax">The maximum size of the edit.</param>
+    /// <param name="to">The output buffer, which is cleared first.</param>
     public static bool TryWrite(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, long beforeEnd, int bytesMax, ByteWriter to)
     {
         to.Clear();
@@ -21,10 +27,10 @@ internal static class EditCodec
         return Difference.TryWrite(before, after, bytesMax - HeaderBytes, to);
     }
 
-    /// <summary>The log offset after the record that the edit builds on.</summary>
+    /// <summary>Returns the log offset of the end of the edit's base record.</summary>
     public static long BeforeEnd(ReadOnlySpan<byte> edit) => BinaryPrimitives.ReadInt64LittleEndian(edit);
 
-    /// <summary>Makes the new row out of the old one. False: it is no edit of that row.</summary>
+    /// <summary>Applies an edit to the old row. Returns false if the edit does not fit that row.</summary>
     public static bool TryApply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> edit, ByteWriter after) =>
         edit.Length >= HeaderBytes && Difference.TryApply(before, edit[HeaderBytes..], after);
 }

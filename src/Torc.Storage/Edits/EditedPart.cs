@@ -6,13 +6,13 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Edits;
 
 /// <summary>
-/// A piece of memory with the rows of keys whose last records in the log are edits, each as a whole put record that the directory names. A row has a place with room to
-/// grow, and is replaced in it:
+/// A memory buffer for rows whose latest log records are edits (diffs). It holds each row as a full put record, and the
+/// key directory points to that copy. Each row has a slot with room to grow, and is updated in place:
 /// <code>
 ///   0                   8               12     16
 ///   +-------------------+---------------+------+------------+------+
-///   | log offset after  | bytes of the  | 0    | put record | room |
-///   | its last edit i64 | two, i32      |      |            |      |
+///   | log offset after  | capacity of   | 0    | put record | free |
+///   | its last edit i64 | the slot, i32 |      |            |      |
 ///   +-------------------+---------------+------+------------+------+
 /// </code>
 /// </summary>
@@ -24,8 +24,8 @@ internal sealed unsafe class EditedPart : IDisposable
     private readonly SegmentTable _segments;
     private readonly NativeBuffer _memory;
 
-    /// <param name="segments">Where it gets addresses.</param>
-    /// <param name="bytes">At most those of a segment.</param>
+    /// <param name="segments">The table in which the buffer registers as a pseudo-segment, to get addresses.</param>
+    /// <param name="bytes">The size of the buffer, at most that of a segment.</param>
     /// <param name="from">See <see cref="From"/>.</param>
     public EditedPart(SegmentTable segments, int bytes, long from)
     {
@@ -38,19 +38,24 @@ internal sealed unsafe class EditedPart : IDisposable
 
     public Segment Segment { get; }
 
-    /// <summary>The sequence of the oldest segment that has a record on which one of its edits builds.</summary>
+    /// <summary>The sequence number of the oldest segment with a base record that these edits depend on.</summary>
     public long From { get; }
 
-    /// <summary>Where the next row to be written to the log whole lies.</summary>
+    /// <summary>The offset of the next slot whose row is to be rewritten to the log in full.</summary>
     public int Position { get; set; }
 
-    /// <summary>All rows are in the log whole; the part goes once that is durable past this. Negative: not yet.</summary>
+    /// <summary>
+    /// The log offset that must be durable before the buffer is freed. Negative until all rows have been rewritten in
+    /// full.
+    /// </summary>
     public long RemovalBarrier { get; set; } = -1;
 
-    /// <summary>Puts a record into the place that it has here, or into a new one. False: there is no room.</summary>
-    /// <param name="old">Its offset here, or 0.</param>
-    /// <param name="size">Of the record.</param>
-    /// <param name="offset">Of the record, which is still to be written.</param>
+    /// <summary>
+    /// Reuses a record's slot if it fits, or allocates a new slot. Returns false if the buffer is full.
+    /// </summary>
+    /// <param name="old">The record's current offset in this buffer, or 0 if it has none.</param>
+    /// <param name="size">The size of the new record.</param>
+    /// <param name="offset">The offset at which the caller must write the record.</param>
     public bool TryPlace(int old, int size, out int offset)
     {
         offset = old;
@@ -65,19 +70,19 @@ internal sealed unsafe class EditedPart : IDisposable
         return true;
     }
 
-    /// <summary>Writes a record to its place.</summary>
-    /// <param name="offset">That <see cref="TryPlace"/> gave.</param>
-    /// <param name="header">Of the record.</param>
-    /// <param name="key">Of the record.</param>
-    /// <param name="row">Of the record.</param>
-    /// <param name="logEnd">The log offset after the edit that made it.</param>
+    /// <summary>Writes a record into its slot.</summary>
+    /// <param name="offset">The offset from <see cref="TryPlace"/>.</param>
+    /// <param name="header">The record's header.</param>
+    /// <param name="key">The record's key.</param>
+    /// <param name="row">The full row.</param>
+    /// <param name="logEnd">The log offset of the end of the edit that produced this row.</param>
     public void Write(int offset, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
     {
         BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(offset - PlaceHeaderBytes)..], logEnd);
         RecordCodec.Write(_memory.Span.Slice(offset, header.Size), header, key, row);
     }
 
-    /// <summary>Bytes of the place at an offset.</summary>
+    /// <summary>Returns the capacity in bytes of the slot whose record starts at an offset.</summary>
     public int RoomAt(int offset) => BinaryPrimitives.ReadInt32LittleEndian(_memory.Span[(offset - PlaceHeaderBytes + 8)..]);
 
     public void Dispose()

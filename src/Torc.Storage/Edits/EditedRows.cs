@@ -7,36 +7,42 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Edits;
 
 /// <summary>
-/// Lets a change of a large row write only what differs to the log. Such a record, an edit, is read by recovery alone: the whole row is kept in memory here, and the
-/// directory names that. A segment in which an edit, or the put that it builds on, lies is not compacted. So that this does not last, rows are written whole again
-/// when the memory is full or the log has gone on (<see cref="RowSettler"/>), while another part takes new ones.
+/// Lets an update of a long row log only the difference, as an edit record. Only recovery reads edits: the full row is
+/// kept in a memory buffer here, and the key directory points to it. A segment cannot be compacted while it has a
+/// needed edit or the put record that an edit is based on. To release such segments, <see cref="RowSettler"/> rewrites
+/// the rows in full when the buffer is full or the log has advanced by a few segments.
 /// </summary>
-/// <remarks>Why not merge edits at reads: each read would pay for it. Here a row is small enough to be copied in memory; for those that are not see <see cref="LargeRows"/>.</remarks>
+/// <remarks>
+/// Edits are not merged at read time, because that would slow down every read. These rows are small enough to copy on
+/// each update; for larger ones, see <see cref="LargeRows"/>.
+/// </remarks>
 internal sealed class EditedRows(StorageOptions options, SegmentTable segments, LargeRows large) : IDisposable
 {
-    /// <summary>An edit above this part of its row is not worth it.</summary>
+    /// <summary>An edit is used only if it is at most 1/4 of the size of the row.</summary>
     private const int EditOneIn = 4;
 
-    /// <summary>So many segments are kept for edits at most, and as many again while rows are written whole.</summary>
+    /// <summary>
+    /// The maximum number of segments that edits retain. It can double while rows are being rewritten.
+    /// </summary>
     private const int SegmentsMax = 4;
 
     private readonly ByteWriter _edit = new();
     private EditedPart? _current;
 
-    /// <summary>Rows that are not even copied in memory.</summary>
+    /// <summary>The rows that are too large to copy on each update.</summary>
     public LargeRows Large => large;
 
-    /// <summary>Parts that take no more edits, oldest first.</summary>
+    /// <summary>The buffers that accept no more edits, oldest first.</summary>
     public List<EditedPart> Former { get; } = [];
 
-    /// <summary>Edits written since the start.</summary>
+    /// <summary>The number of edits written since the store was opened.</summary>
     public long Total { get; private set; }
 
     public long LiveBytes => (_current?.Segment.LiveBytes ?? 0) + Former.Sum(static part => part.Segment.LiveBytes);
 
     private int PartBytes => (int)Math.Min(options.EditedBytesMax, options.SegmentBytes);
 
-    /// <summary>Edits need what lies in the segment.</summary>
+    /// <summary>Whether recovery needs the segment to rebuild an edited row.</summary>
     public bool Needs(Segment segment)
     {
         if (segment.Sequence >= _current?.From)
@@ -49,27 +55,33 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         return large.Needs(segment);
     }
 
-    /// <summary>The sequence of the oldest segment that recovery needs for a record that lies in a segment.</summary>
+    /// <summary>
+    /// Returns the sequence number of the oldest segment that recovery needs for a record in the given segment, which
+    /// may be the pseudo-segment of a buffer.
+    /// </summary>
     public long NeededBy(Segment segment) =>
         !segment.IsLoose ? segment.Sequence : segment == _current?.Segment ? _current.From : Former.Find(part => part.Segment == segment)!.From;
 
-    /// <summary>Puts a row by writing an edit to the log. False: it has to be written whole, and nothing has happened.</summary>
-    /// <param name="log">Which takes the edit.</param>
-    /// <param name="old">Where the key's record is.</param>
-    /// <param name="header">Of the put record.</param>
-    /// <param name="key">Of the record.</param>
-    /// <param name="row">The new one.</param>
-    /// <param name="use">Of the log.</param>
-    /// <param name="outcome">Anything but <see cref="PutOutcome.Done"/>: the log does not take it now.</param>
-    /// <param name="address">Where the row is now.</param>
-    public bool TryPut(LogTail log, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, AppendUse use, out PutOutcome outcome, out long address)
+    /// <summary>Stores a row by logging an edit. Returns false if the caller must write the full row instead.</summary>
+    /// <param name="log">The log to append the edit to.</param>
+    /// <param name="old">The location of the key's current record.</param>
+    /// <param name="header">The header that a put record of the new row would have.</param>
+    /// <param name="key">The record's key.</param>
+    /// <param name="row">The new row.</param>
+    /// <param name="use">The priority of the append.</param>
+    /// <param name="outcome"><see cref="PutOutcome.Done"/>, or the reason why the log refused the edit.</param>
+    /// <param name="address">The new address of the row.</param>
+    public bool TryPut(
+        LogTail log, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row,
+        AppendUse use, out PutOutcome outcome, out long address)
     {
         outcome = PutOutcome.Done;
         address = old.Address;
-        if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, Large: null } segment || log.Active is not { TakesEdits: true } || !IsRecent(segment, log.Active))
+        if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, Large: null } segment
+            || log.Active is not { TakesEdits: true } || !IsRecent(segment, log.Active))
             return false;
         if (options.LargeRows?.IsStub(row) == true || !segment.Holds(segments.OffsetOf(old.Address)))
-            return false; // recovery takes a stub's edits for those of what it stands for
+            return false; // recovery would apply an edit of a chunk manifest to the chunked value
         int offset = segments.OffsetOf(old.Address);
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));
         if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditOneIn, _edit))
@@ -78,8 +90,9 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         if (outcome != PutOutcome.Done)
             return true;
         if (!log.Active.TakesEdits)
-            return false; // made before edits were allowed
-        EditedPart part = _current ??= new EditedPart(segments, PartBytes, segment.Sequence); // the log may have gone on to the next segment just now
+            return false; // the segment was created before edits were enabled
+        // Use the base record's segment, because Reserve may have just started a new active segment.
+        EditedPart part = _current ??= new EditedPart(segments, PartBytes, segment.Sequence);
         if (!part.TryPlace(segment == part.Segment ? offset : 0, header.Size, out int place))
         {
             Retire();
@@ -92,11 +105,11 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         return true;
     }
 
-    /// <summary>Recovery found edits: keeps what came of them as if they had just been made.</summary>
-    /// <param name="from">The sequence of the oldest segment that these edits need.</param>
-    /// <param name="header">Of the put record that the edits come to.</param>
-    /// <param name="key">Of the record.</param>
-    /// <param name="row">Of the record.</param>
+    /// <summary>Stores a row that recovery has rebuilt from edits, and returns its address.</summary>
+    /// <param name="from">The sequence number of the oldest segment that the edits need.</param>
+    /// <param name="header">The header of a put record for the rebuilt row.</param>
+    /// <param name="key">The record's key.</param>
+    /// <param name="row">The rebuilt row.</param>
     /// <param name="logEnd">The log offset after the last edit.</param>
     public long Restore(long from, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
     {
@@ -109,7 +122,7 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         return segments.AddressOf(Former[^1].Segment, offset);
     }
 
-    /// <summary>The part that takes edits takes no more, so that the segments that it needs can go.</summary>
+    /// <summary>Closes the current buffer to edits, so that its rows are rewritten and its segments released.</summary>
     public void Retire()
     {
         if (_current == null || Former.Count > 0)
@@ -129,7 +142,7 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         _edit.Dispose();
     }
 
-    /// <summary>An edit may build on a record of the segment.</summary>
+    /// <summary>Whether the segment is recent enough for its records to be the base of an edit.</summary>
     private bool IsRecent(Segment segment, Segment active)
     {
         if (_current != null && active.Sequence - _current.From >= SegmentsMax)

@@ -6,15 +6,18 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Edits;
 
-/// <summary>Writes rows whole whose last records in the log are edits, in bounded steps, and lets their memory go once that is durable. Then the segments that the edits needed can be compacted.</summary>
+/// <summary>
+/// Rewrites in full the rows whose latest log records are edits (diffs), in bounded steps, and frees their buffer once
+/// the new records are durable. The segments that the edits needed can then be compacted.
+/// </summary>
 internal sealed class RowSettler(StorageOptions options, EditedRows rows, SegmentSupply supply, RecordMover mover, LogTail log)
 {
     private EditedPart? Oldest => rows.Former.Count == 0 ? null : rows.Former[0];
 
-    /// <summary>A sync now would let memory and segments go.</summary>
+    /// <summary>Whether a sync now would allow a buffer and its segments to be freed.</summary>
     public bool WaitsForSync => Oldest is { RemovalBarrier: >= 0 } part && part.RemovalBarrier > log.DurableOffset && part.RemovalBarrier <= log.WrittenOffset;
 
-    /// <param name="isIdle">Nobody writes: all rows may as well be whole.</param>
+    /// <param name="isIdle">Whether writes have paused, which is a good time to rewrite all edited rows.</param>
     public MaintenanceTask? Next(bool isIdle)
     {
         if (isIdle || supply.IsDiskFull)
@@ -59,18 +62,21 @@ internal sealed class RowSettler(StorageOptions options, EditedRows rows, Segmen
     {
         public override void Run(IDisk disk)
         {
-            // Rows are replaced in their places: they are read under the lock only.
+            // Rows are updated in place, so they can only be read under the lock, in End.
         }
 
         internal override void End(Instant now) => settler.Settle(part);
     }
 
-    /// <summary>Chosen only when no directory of a dropped partition is left, which might still name a place here.</summary>
+    /// <summary>
+    /// Frees a buffer. It is scheduled only after the key directories of dropped partitions have been drained, because
+    /// they may still point into the buffer.
+    /// </summary>
     private sealed class ReleaseTask(RowSettler settler, EditedPart part) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
-            // There is only memory to be given back.
+            // There is no I/O. End frees the memory.
         }
 
         internal override void End(Instant now) => settler.Release(part);

@@ -2,41 +2,46 @@ using Torc.Base;
 
 namespace Torc.Storage.Eviction;
 
-/// <summary>Which keys go first when memory is short.</summary>
+/// <summary>The order in which keys are evicted when memory is low.</summary>
 public enum EvictionOrder
 {
-    /// <summary>None goes.</summary>
+    /// <summary>No keys are evicted.</summary>
     Never,
 
-    /// <summary>Those that were used only once, then those whose last use is longest ago.</summary>
+    /// <summary>Keys that were used only once, and then the least recently used keys.</summary>
     Recency,
 
-    /// <summary>Those that were used least often; old uses count less.</summary>
+    /// <summary>The least frequently used keys. Older accesses count less.</summary>
     Frequency,
 
-    /// <summary>Any: those that lie first in the log.</summary>
+    /// <summary>Any keys, in log order.</summary>
     Any,
 
-    /// <summary>Those whose deadline is nearest.</summary>
+    /// <summary>The keys that expire soonest.</summary>
     Deadline,
 }
 
-/// <summary>What a store may evict.</summary>
-/// <param name="Order">Which keys go first.</param>
-/// <param name="NeedsDeadline">Only keys with a deadline go.</param>
-/// <param name="Keyspaces">Only keys of the keyspaces below this number go.</param>
-/// <param name="Spared">A bit for each of those whose keys stay all the same.</param>
+/// <summary>Specifies which keys a store may evict.</summary>
+/// <param name="Order">The order in which keys are evicted.</param>
+/// <param name="NeedsDeadline">Whether only keys with an expiry time may be evicted.</param>
+/// <param name="Keyspaces">Only keyspaces with a number below this value are subject to eviction.</param>
+/// <param name="Spared">A bit mask of further keyspaces that are exempt from eviction.</param>
 public readonly record struct EvictionRule(EvictionOrder Order, bool NeedsDeadline, int Keyspaces, uint Spared = 0);
 
-/// <summary>Knows what is in rows, and who else has to hear that one goes.</summary>
+/// <summary>
+/// Eviction callbacks into the layer above the store, which can decode rows and notify other replicas.
+/// </summary>
 public interface IKeyOwner
 {
-    /// <summary>Milliseconds until the key of a record ends, 0 when it has; <see cref="long.MaxValue"/> when the key as a whole has no deadline. Must not call the store.</summary>
+    /// <summary>
+    /// Returns the key's remaining TTL in milliseconds, 0 if it has expired, or <see cref="long.MaxValue"/> if the key
+    /// itself has no expiry time. Must not call the store.
+    /// </summary>
     long MsToLive(Unsigned128 version, ReadOnlySpan<byte> row);
 
-    /// <summary>Whether a key is never evicted, whatever the rule says. Must not call the store.</summary>
+    /// <summary>Whether a key is never evicted, regardless of the rule. Must not call the store.</summary>
     bool IsExempt(byte keyspace, ReadOnlySpan<byte> key) => false;
 
-    /// <summary>Forgets a key, or puts a delete in its place. False: it has to stay for now.</summary>
+    /// <summary>Removes a key or replaces it with a tombstone. Returns false if it cannot be evicted now.</summary>
     bool TryEvict(in RecordKey key);
 }

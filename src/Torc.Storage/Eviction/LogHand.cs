@@ -7,29 +7,38 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Eviction;
 
 /// <summary>
-/// Frees memory from the old end of the log, a few records at a time, while new ones are appended at the other. What is worth keeping is copied to the end; the rest is evicted,
-/// or with files left on disk. Large rows lie beside the log, and are gone through at the same pace.
-/// <para>Invariant: without files no directory names a record that the hand has passed (<see cref="Segment.Passed"/>).</para>
+/// The clock hand of eviction. It sweeps the log from its old end, a few records at a time, while new records are
+/// appended at the tail. Records that are worth keeping are copied to the tail. The others are evicted or, in a store
+/// with files, left on disk only. Large rows are stored outside the log, and are swept at the same relative pace.
+/// <para>
+/// Invariant: in a store without files, no key directory points to a swept record (<see cref="Segment.Passed"/>).
+/// </para>
 /// </summary>
-/// <remarks>Why not evict samples from anywhere: that leaves holes, and to close them compaction would copy as much, and keep memory idle meanwhile.</remarks>
+/// <remarks>
+/// Evicting random samples would leave holes in the log. Compaction would have to copy just as much to close them, and
+/// the memory would be wasted until then.
+/// </remarks>
 internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSupply supply, RecordMover mover, LargeRows large, RecordJudge judge)
 {
-    /// <summary>Records whose buckets are brought near together, and their bytes at most, one record excepted.</summary>
+    /// <summary>
+    /// The limits of a group of records whose directory buckets are prefetched together. The last record may exceed the
+    /// byte limit.
+    /// </summary>
     private const int GroupRecords = 16, GroupBytes = 16 << 10;
 
-    /// <summary>To look at a large row costs about as much as to copy so many bytes.</summary>
+    /// <summary>The cost of examining one large row, as an equivalent number of copied bytes.</summary>
     private const int LargeRowCostBytes = 256;
 
     private Segment? _segment;
-    private double _largeLead; // by what part of a round the large rows are ahead of the log
+    private double _largeLead; // how far the sweep of large rows is ahead, as a fraction of a full sweep
     private int _nextLarge;
 
-    /// <summary>Bytes that were passed since the start.</summary>
+    /// <summary>The number of bytes swept since the store was opened.</summary>
     public long PassedTotal { get; private set; }
 
     public long CopiedTotal { get; private set; }
 
-    /// <summary>Passes some records; what that cost, in bytes. 0: it cannot go on now.</summary>
+    /// <summary>Sweeps a few records and returns the cost in bytes, or 0 if it cannot make progress now.</summary>
     public int Step(IKeyOwner owner, bool onlyLargeRows)
     {
         Segment? segment = Oldest();
@@ -45,8 +54,8 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         return passed;
     }
 
-    /// <summary>Gives the pages behind the hand back to the system.</summary>
-    /// <param name="beingRead">By a task of maintenance: its pages stay for now.</param>
+    /// <summary>Returns the memory pages behind the hand to the OS.</summary>
+    /// <param name="beingRead">The segment that a maintenance task is reading, whose pages must be kept.</param>
     public void GiveBack(Segment? beingRead)
     {
         if (_segment is not { IsResident: true } segment || segment == beingRead)
@@ -77,7 +86,8 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         long bytes = row.CountedBytes;
         _largeLead = Math.Min(1, _largeLead + (bytes / (double)Math.Max(1, large.Bytes)));
         PassedTotal += bytes;
-        byte[] record = row.Bytes(out RecordHeader header).ToArray(); // its memory goes with the row
+        // copied, because evicting the row frees its memory
+        byte[] record = row.Bytes(out RecordHeader header).ToArray();
         if (judge.Judge(owner, record, header, StableHash.Hash64(RecordCodec.Key(record)), bytes) != Verdict.Evicted)
             _nextLarge++;
         return LargeRowCostBytes;
@@ -120,7 +130,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         return hash;
     }
 
-    /// <summary>False: the record has to be copied, and the log has no room now.</summary>
+    /// <summary>Sweeps one record. Returns false if it must be copied and the log has no room now.</summary>
     private bool TryPass(IKeyOwner owner, Segment segment, int offset, ulong hash)
     {
         ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out RecordHeader header);

@@ -6,29 +6,41 @@ internal enum Verdict
 {
     Stays,
 
-    /// <summary>The key is gone; a delete may lie in its place.</summary>
+    /// <summary>The key was evicted. A tombstone may have replaced its record.</summary>
     Evicted,
 
-    /// <summary>The key stays, and its record is not worth memory.</summary>
+    /// <summary>The key is kept, but its record is dropped from memory and remains only on disk.</summary>
     Cold,
 }
 
-/// <summary>Decides what becomes of the live records that the hand passes, and has their owner evict those that go.</summary>
+/// <summary>
+/// Decides whether to keep each live record that the eviction sweep (<see cref="LogHand"/>) reaches. It compares the
+/// key's score, which is higher for more valuable keys, with an adaptive threshold, and asks the
+/// <see cref="IKeyOwner"/> to evict the keys that fall short.
+/// </summary>
 internal sealed class RecordJudge(bool hasFiles)
 {
-    /// <summary>Of what the hand passes so much may stay. More gives few more hits for many more copies, and with files each copy is written.</summary>
+    /// <summary>
+    /// The fraction of the swept bytes that may stay in memory. A higher fraction gains few cache hits but costs many
+    /// more copies, and in a store with files each copy is also written to disk.
+    /// </summary>
     private const double KeptInMemory = 7.0 / 8, KeptWithFiles = 2.0 / 3, KeptOffDisk = 1.0 / 4;
 
-    /// <summary>A record that may not go counts for this part, one in so many: where such records are many, the others are still chosen.</summary>
+    /// <summary>
+    /// A record that cannot be evicted counts toward the threshold with only 1/4 of its size, so that the other records
+    /// are still chosen by score when such records are common.
+    /// </summary>
     private const int FixedOneIn = 4;
 
-    /// <summary>The node's own records up to this size stay in memory: each would keep a whole segment on disk.</summary>
+    /// <summary>
+    /// Internal records up to this size stay in memory, as each would otherwise pin a segment on disk.
+    /// </summary>
     private const int SmallBytes = 1_024;
 
-    /// <summary>Of a deadline that is 2^48 ms away.</summary>
+    /// <summary>The score of a TTL of 2^48 ms.</summary>
     private const int DeadlineWorthMax = 48 * StepsPerDoubling;
 
-    /// <summary>Deadlines that are so near each other count as the same.</summary>
+    /// <summary>The resolution of TTL scores. TTLs within the same step are treated as equal.</summary>
     private const int StepsPerDoubling = 4;
 
     private readonly Threshold _threshold = new();
@@ -44,13 +56,13 @@ internal sealed class RecordJudge(bool hasFiles)
         set => _threshold.IsPressed = value;
     }
 
-    /// <summary>Bytes passed since something was freed.</summary>
+    /// <summary>The number of bytes swept since memory was last freed.</summary>
     public long BytesInVain { get; set; }
 
-    /// <param name="rule">From now on.</param>
-    /// <param name="meanRecordBytes">Of the store.</param>
-    /// <param name="bytesMax">Its memory.</param>
-    /// <param name="deadBytes">Of that memory. No key goes while copying alone frees enough.</param>
+    /// <param name="rule">The new eviction rule.</param>
+    /// <param name="meanRecordBytes">The average size of the store's records.</param>
+    /// <param name="bytesMax">The store's memory limit.</param>
+    /// <param name="deadBytes">The memory of dead records. No key is evicted while reclaiming it frees enough.</param>
     public void Set(in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes)
     {
         Rule = rule;
@@ -66,11 +78,11 @@ internal sealed class RecordJudge(bool hasFiles)
         OnFreed(bytes, worth: 0);
     }
 
-    /// <param name="owner">Of the keys.</param>
-    /// <param name="record">That the directory names.</param>
-    /// <param name="header">Of the record.</param>
-    /// <param name="hash">Of its key.</param>
-    /// <param name="bytes">Memory that the key takes.</param>
+    /// <param name="owner">Performs the eviction.</param>
+    /// <param name="record">A live record.</param>
+    /// <param name="header">The record's header.</param>
+    /// <param name="hash">The hash of the record's key.</param>
+    /// <param name="bytes">The memory that the key uses.</param>
     public Verdict Judge(IKeyOwner owner, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, long bytes)
     {
         BytesInVain += bytes;
@@ -78,7 +90,9 @@ internal sealed class RecordJudge(bool hasFiles)
             return Verdict.Stays;
         bool isKey = header.Keyspace < Rule.Keyspaces && (Rule.Spared >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
         bool evicts = Rule.Order != EvictionOrder.Never;
-        long msToLive = evicts && isKey && (header.Flags & RecordFlags.HasDeadline) != 0 ? owner.MsToLive(header.Version, RecordCodec.Row(record, header)) : long.MaxValue;
+        long msToLive = evicts && isKey && (header.Flags & RecordFlags.HasDeadline) != 0
+            ? owner.MsToLive(header.Version, RecordCodec.Row(record, header))
+            : long.MaxValue;
         if (!evicts || !isKey || (Rule.NeedsDeadline && msToLive == long.MaxValue)
             || owner.IsExempt(header.Keyspace, RecordCodec.Key(record)))
             return JudgeFixed(!isKey && evicts && bytes <= SmallBytes ? UseHistory.WorthMax : WorthOf(hash), bytes);

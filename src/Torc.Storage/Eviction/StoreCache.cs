@@ -7,32 +7,42 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Eviction;
 
 /// <summary>
-/// A store as a cache: keeps it within its memory by evicting keys and, with files, by leaving records on disk. Under the shard's lock, like the store.
+/// Keeps a store within its memory limit by evicting keys and, if it has files, by leaving records on disk only. A
+/// clock hand (<see cref="LogHand"/>) sweeps the log to choose them. Like the store, this class requires the shard's
+/// lock. A turn is one batch of requests under that lock.
 /// <code>
 ///  each tick           Configure(limit, rule)
 ///  each use of a key   CountUse(hash)
-///  after each turn     MakeRoom(owner)      never within one: no record that somebody looks at goes
+///  after each turn     MakeRoom(owner)      never during a turn, so that no record in use is evicted
 /// </code>
 /// </summary>
 public sealed class StoreCache : IDisposable
 {
-    /// <summary>What one turn may pass: so many bytes, and so many for each that was written, and never more than that.</summary>
+    /// <summary>The sweep budget of a turn: a base amount, an additional amount per byte written, and a cap.</summary>
     private const long TurnBytes = 16 << 10, BytesPerWritten = 16, TurnBytesMax = 4 << 20;
 
-    /// <summary>A turn that finds the hand behind may pass so many.</summary>
+    /// <summary>The base sweep budget while eviction is behind.</summary>
     private const long BehindBytes = 128 << 10;
 
-    /// <summary>A use counts half when so many times the memory was written since.</summary>
+    /// <summary>The half-life of an access, as bytes written in multiples of the memory limit.</summary>
     private const int FrequencyHalfLife = 8, RecencyHalfLife = 1;
 
-    /// <summary>The history has so many entries for each key that fits, and the more the larger records are: one for so many bytes.</summary>
+    /// <summary>
+    /// The access history has 3 to 8 entries for each key that fits into memory: one per 128 bytes of the average
+    /// record.
+    /// </summary>
     private const int EntriesPerKeyMin = 3, EntriesPerKeyMax = 8, RecordBytesPerEntry = 128;
     private const int EntriesMin = 1_024;
 
-    /// <summary>While memory fills the history is made for so many times the keys that there are.</summary>
+    /// <summary>
+    /// While memory is still filling up, the history is sized for this multiple of the current key count.
+    /// </summary>
     private const int GrowthAhead = 4;
 
-    /// <summary>After so many rounds in vain the hand rests, until there are other keys or for so long.</summary>
+    /// <summary>
+    /// After this many full sweeps that freed nothing, the hand pauses for the given time or until the number of
+    /// evictable keys changes.
+    /// </summary>
     private const int RoundsInVain = 3, RestMs = 10_000;
 
     private readonly bool _hasFiles;
@@ -47,15 +57,19 @@ public sealed class StoreCache : IDisposable
     private long _evictable, _evictableAtRest = -1;
     private long _usedBefore, _unagedBytes, _formerUntil;
 
-    internal StoreCache(bool hasFiles, MemoryLimit limit, SegmentTable segments, PartitionTable partitions, Maintainer maintainer, RecordJudge judge, LogHand hand) =>
+    internal StoreCache(
+        bool hasFiles, MemoryLimit limit, SegmentTable segments, PartitionTable partitions, Maintainer maintainer,
+        RecordJudge judge, LogHand hand) =>
         (_hasFiles, _limit, _segments, _partitions, _maintainer, _judge, _hand) = (hasFiles, limit, segments, partitions, maintainer, judge, hand);
 
-    /// <summary>Keys go when memory is short. With files they do only under a limit that was given.</summary>
+    /// <summary>
+    /// Whether keys are evicted when memory is low. In a store with files, that needs an explicit limit.
+    /// </summary>
     public bool Evicts => _limit.Evicts;
 
     /// <summary>
-    /// The limit is the host's own precaution and not the user's setting, so a store with files keeps all its keys
-    /// whatever the rule says. Any thread may set it.
+    /// Whether the host chose the limit as a safeguard, as opposed to the user configuring it. A store with files then
+    /// keeps all its keys, regardless of the eviction rule. Any thread may set it.
     /// </summary>
     public bool IsLimitImplied
     {
@@ -63,31 +77,31 @@ public sealed class StoreCache : IDisposable
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>It has no limit but that of its options, and evicts nothing.</summary>
+    /// <summary>Whether the hand is disabled, so that only the limit in the store's options applies.</summary>
     public bool IsOff => !_limit.HasHand;
 
     public long UsedBytes => _limit.UsedBytes;
 
-    /// <summary>What large rows take of it.</summary>
+    /// <summary>The portion of <see cref="UsedBytes"/> that large rows use.</summary>
     public long LargeBytes => _segments.LargeBytes;
 
     public long BytesMax => _limit.BytesMax;
 
-    /// <summary>Records of deletes, as of <see cref="Configure"/>.</summary>
+    /// <summary>The number of tombstones as of the last <see cref="Configure"/>.</summary>
     public long Tombstones { get; private set; }
 
-    /// <summary>Bytes of records that were copied so that they stay, since the start.</summary>
+    /// <summary>The bytes copied to the tail of the log to keep them in memory, since the store was opened.</summary>
     public long CopiedBytesTotal => _hand.CopiedTotal;
 
-    /// <summary>The next turn should come soon, whether or not anybody asks for something.</summary>
+    /// <summary>Whether eviction is behind, so the next turn should run soon even if there are no requests.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Maintenance should run soon: the end of the log is about to need new pages.</summary>
+    /// <summary>Whether maintenance should run soon to prefault memory pages for the tail of the log.</summary>
     public bool WantsPages => _limit.IsGiven && _maintainer.IsPopulationDue;
 
-    /// <param name="bytesMax">Memory for the store; 0: that of its options.</param>
-    /// <param name="rule">What may be evicted.</param>
-    /// <param name="now">The instant.</param>
+    /// <param name="bytesMax">The store's memory limit, or 0 to use the limit in its options.</param>
+    /// <param name="rule">Specifies which keys may be evicted.</param>
+    /// <param name="now">The current time.</param>
     public void Configure(long bytesMax, EvictionRule rule, Instant now)
     {
         if (_hasFiles && bytesMax > 0 && IsLimitImplied)
@@ -109,22 +123,26 @@ public sealed class StoreCache : IDisposable
         IsBehind &= _limit.CanFree;
     }
 
-    /// <summary>Sets the room for large rows on the runtime's heap (see <see cref="HeapLimit"/>).</summary>
+    /// <summary>Sets the limit for large rows on the managed heap (see <see cref="HeapLimit"/>).</summary>
     public void LimitHeap(long bytesMax) => _limit.Heap.BytesMax = bytesMax;
 
     /// <summary>
-    /// Limits how far the store fills its memory with segments that nobody has asked for. The limit of a store includes
-    /// what the others do not use, so after a start all of them would take that at once. Any thread may call this.
+    /// Limits the memory that the store fills by preloading segments. Each store's own limit includes memory that the
+    /// other stores are not using, so after a restart they would otherwise all claim it at once. Any thread may call
+    /// this.
     /// </summary>
     public void LimitLoading(long bytesMax) => _limit.LoadedBytesMax = bytesMax;
 
-    /// <summary>A client has read or written a key.</summary>
+    /// <summary>Records that a client has read or written a key.</summary>
     public void CountUse(ulong hash) => _history?.CountUse(hash);
 
-    /// <summary>About how often a key was used lately, up to 32.</summary>
+    /// <summary>Estimates the number of recent accesses to a key, up to 32.</summary>
     public int UsesOf(ulong hash) => _history == null ? 0 : (int)Math.Round(Math.Pow(2, _history.WorthOf(hash) / (double)UseHistory.StepsPerHalfLife));
 
-    /// <summary>Frees about as much as was written since the last call, when memory is short; more when <see cref="IsBehind"/>. True: it has freed something.</summary>
+    /// <summary>
+    /// If memory is low, frees about as much as was written since the last call, or more if <see cref="IsBehind"/>.
+    /// Returns true if it freed any memory.
+    /// </summary>
     public bool MakeRoom(IKeyOwner owner)
     {
         long used = UsedBytes, written = Math.Max(0, used - _usedBefore);
@@ -138,7 +156,9 @@ public sealed class StoreCache : IDisposable
         return _usedBefore < used;
     }
 
-    /// <summary>The key of a hash, if its record is in memory. Valid until the store is next called.</summary>
+    /// <summary>
+    /// Finds the key with a hash, if its record is in memory. It is valid until the next call to the store.
+    /// </summary>
     public bool TryKeyOf(byte keyspace, ushort partition, ulong hash, out ReadOnlySpan<byte> key)
     {
         key = default;
@@ -160,7 +180,7 @@ public sealed class StoreCache : IDisposable
 
     internal void Prefetch(ulong hash) => _history?.Prefetch(hash);
 
-    /// <summary>False: the hand cannot go on now.</summary>
+    /// <summary>Sweeps up to the given number of bytes. Returns false if the hand cannot make progress now.</summary>
     private bool TryPass(IKeyOwner owner, long bytesMax)
     {
         if (!_limit.CanFree && _evictable == 0 && _partitions.Sum(_judge.Rule.Keyspaces) is var counts)
@@ -182,7 +202,9 @@ public sealed class StoreCache : IDisposable
 
     private bool MayFind() => _hasFiles || (_evictable > 0 && (_evictable != _evictableAtRest || _now.MsSince(_restsSince) >= RestMs));
 
-    /// <summary>Uses age by what is written, not by time: a cache that nobody fills forgets nothing.</summary>
+    /// <summary>
+    /// Ages the access history by bytes written instead of by time, so an idle cache keeps its history.
+    /// </summary>
     private void Age(long writtenBytes)
     {
         if (_history == null)
@@ -195,7 +217,8 @@ public sealed class StoreCache : IDisposable
     private void SizeHistory(bool isNeeded, long records, long meanBytes)
     {
         long keysMax = BytesMax / meanBytes;
-        long entries = Math.Max(EntriesMin, Math.Min(keysMax, GrowthAhead * records) * Math.Clamp(meanBytes / RecordBytesPerEntry, EntriesPerKeyMin, EntriesPerKeyMax));
+        long entries = Math.Max(EntriesMin, Math.Min(keysMax, GrowthAhead * records)
+            * Math.Clamp(meanBytes / RecordBytesPerEntry, EntriesPerKeyMin, EntriesPerKeyMax));
         if (!isNeeded)
         {
             _history?.Dispose();

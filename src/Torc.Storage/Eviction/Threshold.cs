@@ -1,24 +1,29 @@
 namespace Torc.Storage.Eviction;
 
 /// <summary>
-/// The worth up to which records go. It rises with each byte that stays and falls with each that goes, so that it settles where a given share stays: the quantile, found
-/// without sorting. That share bounds what is copied for each byte that is freed.
+/// The score at or below which the eviction sweep evicts a record. It rises with each byte that is kept and falls with
+/// each byte that is freed, so it converges on the quantile at which a given fraction is kept, without sorting. That
+/// fraction bounds the amount of copying per freed byte.
 /// <para>
-/// It moves slowly, so that a long stretch of valuable records is not thinned out while cheap ones lie behind it. Only while writers are about to wait does a surcharge rise
-/// fast, and make the hand free its share of whatever it passes.
+/// The threshold moves slowly, so that a long run of valuable records is not thinned out when less valuable records
+/// follow it. Only when writers are about to block does a temporary boost rise quickly, which forces the sweep to free
+/// the target fraction of any records that it reaches.
 /// </para>
 /// </summary>
 internal sealed class Threshold
 {
-    /// <summary>A whole round of records that stay raises it by so much.</summary>
+    /// <summary>The increase of the threshold over one full sweep of memory in which every record is kept.</summary>
     private const int StepsPerRound = 2 * UseHistory.StepsPerHalfLife;
 
-    /// <summary>So many ordinary records that stay raise the surcharge by one; and it reaches any worth within a part of a round, one in so many, however few records there are.</summary>
+    /// <summary>
+    /// The boost rises by one for every 64 kept records of average size. It also reaches the maximum score within half
+    /// a sweep, however few records there are.
+    /// </summary>
     private const int RecordsPerStep = 64, RoundOneIn = 2;
 
     private double _worth, _surcharge, _worthMax, _slowPerByte, _fastPerByte, _keptPerFreed;
 
-    /// <summary>Writers are about to wait for memory.</summary>
+    /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsPressed { get; set; }
 
     public void Set(int worthMax, double keptShare, long meanRecordBytes, long bytesMax)
@@ -39,7 +44,9 @@ internal sealed class Threshold
             _surcharge = Math.Min(_worthMax - _worth, _surcharge + (bytes * _fastPerByte));
     }
 
-    /// <summary>What the surcharge has freed says nothing against the threshold below it.</summary>
+    /// <summary>
+    /// Accounts for a freed record. If only the boost made it evictable, it counts as kept for the base threshold.
+    /// </summary>
     public void OnFreed(long bytes, int worth)
     {
         if (worth <= _worth)

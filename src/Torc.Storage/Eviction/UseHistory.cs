@@ -6,24 +6,29 @@ using Torc.Storage.Memory;
 namespace Torc.Storage.Eviction;
 
 /// <summary>
-/// How much keys were used, by their hash: also keys that are gone, so that one which comes back often is known for that.
-/// A key's <i>worth</i> is the logarithm of its uses, each of which counts half after a half-life (Lee et al., "LRFU", 2001). One use just now is worth 0.
+/// Tracks how often keys are accessed, by hash. It also remembers evicted keys, so that it recognizes a key that keeps
+/// coming back. A key's <i>score</i> is the logarithm of its access count, where the weight of each access halves after
+/// every half-life (Lee et al., "LRFU", 2001). A single access that has just occurred scores 0.
 /// <code>
-///  bucket  8 entries; a new key takes the place of the one that is worth least
-///  entry   bits 7..15  fingerprint, 0: free
-///          bits 0..6   worth + clock, in eighths of a half-life
+///  bucket  8 entries; a new key replaces the entry with the lowest score
+///  entry   bits 7..15  fingerprint, or 0 if the entry is free
+///          bits 0..6   score + clock, in eighths of a half-life
 /// </code>
-/// The clock is part of each entry, so nothing has to be visited to make uses older. Two keys in a hundred are taken for another one: that costs hits, never a wrong answer.
+/// Scores are stored relative to a clock, so aging touches no entries. About 2% of keys collide with another key's
+/// fingerprint, which can lower the hit rate but never causes a wrong reply.
 /// </summary>
-/// <remarks>Why not a counter in each record: it would go with the record, and a key on the verge of staying is used less often than the log turns over.</remarks>
+/// <remarks>
+/// A counter in each record would not work, because it would be lost on eviction, and a borderline key is accessed less
+/// than once per sweep of the log.
+/// </remarks>
 internal sealed unsafe class UseHistory : IDisposable
 {
     public const int StepsPerHalfLife = 8;
 
-    /// <summary>32 uses within a short time.</summary>
+    /// <summary>The highest score, which corresponds to 32 accesses within a short time.</summary>
     public const int WorthMax = 5 * StepsPerHalfLife;
 
-    /// <summary>Also of a key that is not known.</summary>
+    /// <summary>The lowest score, which is also the score of an unknown key.</summary>
     public const int WorthMin = WorthMax - WorthMask;
 
     public const int EntryBytes = sizeof(ushort);
@@ -33,24 +38,27 @@ internal sealed unsafe class UseHistory : IDisposable
     private const uint Fingerprints = (1 << (16 - WorthBits)) - 1;
     private const int BucketEntries = 8;
 
-    /// <summary>What one more use makes of each worth.</summary>
+    /// <summary>Maps each score to the score after one more access.</summary>
     private static readonly sbyte[] Used = [.. Enumerable.Range(WorthMin, WorthMask + 1).Select(static worth =>
         (sbyte)Math.Min(WorthMax, Math.Round(StepsPerHalfLife * Math.Log2(1 + Math.Pow(2, worth / (double)StepsPerHalfLife)))))];
 
     private NativeBuffer _table;
-    private NativeBuffer? _former; // of another size: asked for keys that the table does not know
+    private NativeBuffer? _former; // the table before the last resize, consulted on a miss
     private int _clock;
 
     public UseHistory(long entries) => _table = Make(entries);
 
-    /// <summary>Each use but a key's first makes it worth one half-life: only the last one counts.</summary>
+    /// <summary>
+    /// Whether to rank by recency. Every access after a key's first then sets its score to one half-life, so only the
+    /// latest access matters.
+    /// </summary>
     public bool IsByRecency { get; set; }
 
     public long Entries => _table.Length / EntryBytes;
 
     public long Bytes => _table.Length + (_former?.Length ?? 0);
 
-    /// <summary>Makes all uses an eighth of a half-life older.</summary>
+    /// <summary>Ages all accesses by an eighth of a half-life.</summary>
     public void Age() => _clock++;
 
     public void Prefetch(ulong hash)
@@ -75,7 +83,10 @@ internal sealed unsafe class UseHistory : IDisposable
         return entry == null ? WorthMin : WorthOf(*entry);
     }
 
-    /// <summary>Entries do not have enough of their hashes to be moved. They move when their keys are asked for, until <see cref="ForgetFormer"/>.</summary>
+    /// <summary>
+    /// Switches to a table of another size. Entries store too few hash bits to be rehashed, so they migrate when their
+    /// keys are looked up, until <see cref="ForgetFormer"/> is called.
+    /// </summary>
     public void Resize(long entries)
     {
         ForgetFormer();

@@ -4,11 +4,13 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Inspection;
 
 /// <summary>
-/// Shows copies of a log's segments as the directory that they were when the log ended at an offset, for <see cref="ShardStore.Open"/>. Nothing reaches the files: the
-/// disk is full to who makes one, and what recovery cuts or deletes stays.
+/// Presents copies of a log's segments as the directory looked when the log ended at a given offset, so that
+/// <see cref="ShardStore.Open"/> can recover that earlier state. The files are never modified: creating a file reports
+/// a full disk, and truncations and deletions affect only this view.
 /// </summary>
 /// <remarks>
-/// It has no hint files, so recovery verifies every record. Its <see cref="ReachedFile"/> names the end, so whatever is lacking in front of that is damage, and no torn tail.
+/// The view has no hint files (segment indexes), so recovery verifies every record. Its <see cref="ReachedFile"/>
+/// declares the log durable up to the end offset, so any missing data counts as corruption instead of a torn tail.
 /// </remarks>
 public sealed class PastLog : IDisk
 {
@@ -16,9 +18,9 @@ public sealed class PastLog : IDisk
     private readonly SortedDictionary<string, long> _lengths = new(StringComparer.Ordinal);
     private readonly byte[] _reached = new byte[ReachedFile.Bytes];
 
-    /// <param name="files">The segments. They are only read.</param>
-    /// <param name="segmentBytes">Of the log.</param>
-    /// <param name="endOffset">Where a record ends.</param>
+    /// <param name="files">The directory with the segments, which is only read.</param>
+    /// <param name="segmentBytes">The log's segment size.</param>
+    /// <param name="endOffset">The log offset at which the view ends. It must be a record boundary.</param>
     public PastLog(IDisk files, int segmentBytes, long endOffset)
     {
         _files = files;
@@ -47,7 +49,7 @@ public sealed class PastLog : IDisk
         return DiskOutcome.Full;
     }
 
-    /// <summary>Recovery renames only what it has dropped, to be a spare.</summary>
+    /// <summary>Acts as a delete, because recovery renames a file only to recycle a discarded segment.</summary>
     public void Rename(string from, string to) => Delete(from);
 
     public void Delete(string name) => _lengths.Remove(name);
@@ -61,7 +63,7 @@ public sealed class PastLog : IDisk
     /// Returns true if that was everything that the log has ever held.
     /// </summary>
     /// <param name="visitor">Receives the records.</param>
-    /// <param name="continues">Is asked before each segment.</param>
+    /// <param name="continues">Called before each segment. Returns false to stop.</param>
     public bool InspectNewestFirst(IInspectionVisitor visitor, Func<bool> continues)
     {
         long? last = null;

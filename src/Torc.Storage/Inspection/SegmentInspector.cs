@@ -30,7 +30,10 @@ public readonly ref struct InspectedRecord
 
     public int Bytes { get; }
 
-    /// <summary>Put, Forget, Drop, FlushMark, CleanStop or Seal. All but Put have a log offset as their version.</summary>
+    /// <summary>
+    /// The name of the <see cref="RecordKind"/>. In all kinds except Put and Edit, the version field holds a log
+    /// offset.
+    /// </summary>
     public string Kind { get; }
 
     public RecordFlags Flags { get; }
@@ -45,38 +48,43 @@ public readonly ref struct InspectedRecord
 
     public ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>Empty in the listing of a hint file, which holds no rows.</summary>
+    /// <summary>The row. It is empty for a hint file (a segment's index), which contains no rows.</summary>
     public ReadOnlySpan<byte> Row { get; }
 }
 
-/// <summary>Takes the records of an inspected file, in order of place.</summary>
+/// <summary>Receives the records of an inspected file, in offset order.</summary>
 public interface IInspectionVisitor
 {
     void Visit(in InspectedRecord record);
 }
 
-/// <summary>What a file is and whether it is sound.</summary>
+/// <summary>The result of inspecting a file: its type, its header and any problems.</summary>
 public sealed class FileInspection
 {
     private readonly List<Damage> _problems = [];
 
-    /// <summary>"segment", "hint", "spare", "roster", "reached" or "unknown".</summary>
+    /// <summary>
+    /// The type of the file: "segment", "hint" (a segment's index), "spare" (a future segment), "roster" (the list of
+    /// segments), "reached" (the durable offset) or "unknown".
+    /// </summary>
     public string Role { get; internal set; } = "unknown";
 
-    /// <summary>Lines "name: value" of the header, in the order of the format.</summary>
+    /// <summary>The names and values of the header fields, in file order.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Header => HeaderLines;
 
     public long Records { get; internal set; }
 
-    /// <summary>Where the last sound record ends.</summary>
+    /// <summary>The end offset of the last valid record.</summary>
     public long End { get; internal set; }
 
-    /// <summary>True when the segment ends with its seal; an unsealed one is active, or was when its process ended.</summary>
+    /// <summary>
+    /// Whether the segment ends with a seal record. If not, it is active, or was when the process ended.
+    /// </summary>
     public bool IsSealed { get; internal set; }
 
     /// <summary>
-    /// Everything that is not as it was written. Bytes after the last record of an unsealed segment are listed too: only recovery, which
-    /// sees the later segments, can tell a torn tail from damage.
+    /// All invalid data in the file. It includes invalid bytes after the last record of an unsealed segment, because
+    /// only recovery, which sees the later segments, can distinguish a torn tail from corruption.
     /// </summary>
     public IReadOnlyList<Damage> Problems => _problems;
 
@@ -88,7 +96,10 @@ public sealed class FileInspection
     internal void Report(string file, long offset, string what) => _problems.Add(new Damage(file, offset, what));
 }
 
-/// <summary>Lists and verifies one file of a shard's directory, for people. Changes nothing; needs neither the store nor the rest of the log.</summary>
+/// <summary>
+/// Lists and verifies one file of a shard's log, for <c>torc inspect</c>. It changes nothing, and needs neither an open
+/// store nor the rest of the log.
+/// </summary>
 public static class SegmentInspector
 {
     private const int KeyPreviewBytes = 40;
@@ -210,7 +221,7 @@ public static class SegmentInspector
         }
     }
 
-    /// <summary>What is wrong with bytes that are no record; null when they were only never used.</summary>
+    /// <summary>Describes why a range is not a valid record. Returns null for unused space at the end.</summary>
     private static string? Diagnose(ReadOnlySpan<byte> bad, int roomBytes, uint seed, bool isAtEnd)
     {
         if (!bad.ContainsAnyExcept((byte)0))

@@ -6,24 +6,26 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Inspection;
 
 /// <summary>
-/// Verifies the copy of a segment that ends with a record. The copy may arrive in any pieces, and none of them is kept.
+/// Verifies a copy of a log segment as a stream, without buffering it. The input may be split at any byte, and must end
+/// at a record boundary.
 /// </summary>
 /// <param name="sequence">The segment's number.</param>
 /// <param name="length">The length of the copy.</param>
 public sealed class SegmentVerifier(long sequence, int length)
 {
-    private readonly byte[] _header = new byte[SegmentHeader.Bytes]; // of the segment, and then of each record
+    // holds the segment header, then each record header
+    private readonly byte[] _header = new byte[SegmentHeader.Bytes];
     private int _headerBytes;
     private int _bodyBytesLeft;
     private int _verifiedEnd;
     private ulong _logId;
     private uint _checksum;
     private RecordHeader _record;
-    private bool _isStopped; // by damage, or by the seal
+    private bool _isStopped; // set by corruption or by the seal record that ends a segment
 
     /// <summary>
-    /// After the last piece: the offset of the first byte that is neither the segment's header nor part of an intact
-    /// record, or null if there is none.
+    /// The offset of the first byte that belongs to neither a valid segment header nor an intact record, or null if the
+    /// copy is intact. Read it after adding all input.
     /// </summary>
     public int? Damage => _verifiedEnd == length && length > 0 ? null : _verifiedEnd;
 

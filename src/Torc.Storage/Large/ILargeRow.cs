@@ -4,56 +4,72 @@ using Torc.Base;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// A row that is too large to be copied at each change. Who knows what is in it keeps it in a form of its own; the store has its key, its version, and <see cref="Summary"/> in the place
-/// of the row. The log gets what it gets of every row: the bytes, or how they differ.
+/// A row that is too large to copy on each update. The layer that understands its contents keeps it in its own data
+/// structure, and the store holds only its key, its version and its <see cref="Summary"/>. It is logged like any other
+/// row, either in full or as a difference.
 /// </summary>
 public interface ILargeRow
 {
-    /// <summary>Bytes of the row.</summary>
+    /// <summary>The length of the serialized row in bytes.</summary>
     int Length { get; }
 
-    /// <summary>Its bytes only name other records. A difference speaks of what those make, and adds no more to its bytes than it has itself.</summary>
+    /// <summary>
+    /// Whether the serialized row is a chunk manifest, which only refers to other records. A difference then applies to
+    /// the assembled value, and grows the manifest by at most its own length.
+    /// </summary>
     bool IsStub => false;
 
-    /// <summary>To make it again would take long, and it is in use: it stays however short memory is.</summary>
+    /// <summary>
+    /// Whether the row must stay loaded even if memory is low, because it is in use and slow to rebuild.
+    /// </summary>
     bool Stays => false;
 
-    /// <summary>That it takes in memory.</summary>
+    /// <summary>The memory that the row uses.</summary>
     long MemoryBytes { get; }
 
-    /// <summary>What those see who look at the record without asking for the row: a row by itself.</summary>
+    /// <summary>A small, valid row that stands in for this one when a caller reads only the store's record.</summary>
     ReadOnlySpan<byte> Summary { get; }
 
-    /// <summary>Writes the bytes of the row.</summary>
+    /// <summary>Serializes the row.</summary>
     void CopyTo(Span<byte> to);
 
-    /// <summary>Nobody looks at the row just now: what was put together for those who did may go.</summary>
+    /// <summary>
+    /// Releases the temporary buffers that were built for readers. Called while the row is not in use.
+    /// </summary>
     void Rest();
 
-    /// <summary>Whether a <see cref="Torc.Base.Difference"/> that the log has is one for <see cref="Apply"/>.</summary>
+    /// <summary>Whether <see cref="Apply"/> can handle a <see cref="Torc.Base.Difference"/> from the log.</summary>
     bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference);
 
-    /// <summary>Makes a change that is in the log.</summary>
+    /// <summary>Applies a logged difference to the row.</summary>
     void Apply(ReadOnlySpan<byte> difference);
 }
 
-/// <summary>Makes large rows out of those in the log.</summary>
+/// <summary>Creates large rows from their serialized form in the log.</summary>
 public interface ILargeRowMaker
 {
-    /// <summary>Shorter rows stay as they are, and one that was large does when it has less than half of it.</summary>
+    /// <summary>
+    /// The minimum length of a large row. A large row becomes an ordinary row again below half of this.
+    /// </summary>
     int BytesMin { get; }
 
-    /// <summary>Such a row can be changed only as a large one, however short it is (<see cref="ILargeRow.IsStub"/>).</summary>
+    /// <summary>
+    /// Whether a row is a chunk manifest (<see cref="ILargeRow.IsStub"/>), which can only be updated as a large row,
+    /// however short it is.
+    /// </summary>
     bool IsStub(ReadOnlySpan<byte> row) => false;
 
     /// <summary>
-    /// Whether a keyspace holds the records that stubs name. Their reader caches them, so the store need not.
+    /// Whether a keyspace holds the chunks that manifests refer to. The code that reads chunks has its own cache, so
+    /// the store need not keep them in memory.
     /// </summary>
     bool HoldsChunks(byte keyspace) => false;
 
-    /// <summary>Rows of other keyspaces are read where they lie.</summary>
+    /// <summary>
+    /// Whether a keyspace can have large rows. Rows in other keyspaces are read directly from the log.
+    /// </summary>
     bool IsFor(byte keyspace);
 
-    /// <summary>False: the row is none that can be kept so.</summary>
+    /// <summary>Creates a large row. Returns false if the row cannot be represented as one.</summary>
     bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large);
 }

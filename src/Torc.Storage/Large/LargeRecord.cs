@@ -6,10 +6,13 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Large;
 
-/// <summary>The record that the directory names for a large row: a put with the row's summary, alone in a piece of memory as <see cref="EditedPart"/> draws it.</summary>
+/// <summary>
+/// The in-memory record to which the key directory points for an <see cref="ILargeRow"/>. It is a put record that
+/// contains only the row's summary, in its own buffer with the slot layout of <see cref="EditedPart"/>.
+/// </summary>
 internal sealed unsafe class LargeRecord : IDisposable
 {
-    /// <summary>Of the record in its memory.</summary>
+    /// <summary>The offset of the record within its buffer.</summary>
     public const int Offset = SegmentHeader.Bytes + EditedPart.PlaceHeaderBytes;
 
     private const int SpareBytes = 64;
@@ -17,11 +20,11 @@ internal sealed unsafe class LargeRecord : IDisposable
     private readonly SegmentTable _segments;
     private NativeBuffer _memory;
 
-    /// <param name="segments">Where it gets an address.</param>
+    /// <param name="segments">The table in which the buffer registers as a pseudo-segment, to get an address.</param>
     /// <param name="row">The row.</param>
-    /// <param name="header">Of a record with the row's summary.</param>
-    /// <param name="key">Of the record.</param>
-    /// <param name="logEnd">The log offset after the record that made the row what it is.</param>
+    /// <param name="header">The header of a record that contains the row's summary.</param>
+    /// <param name="key">The record's key.</param>
+    /// <param name="logEnd">The log offset of the end of the row's latest record.</param>
     /// <param name="from">See <see cref="From"/>.</param>
     public LargeRecord(SegmentTable segments, ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
     {
@@ -38,21 +41,24 @@ internal sealed unsafe class LargeRecord : IDisposable
 
     public Segment Segment { get; }
 
-    /// <summary>Its position in <see cref="LargeRows.All"/>.</summary>
+    /// <summary>The record's index in <see cref="LargeRows.All"/>.</summary>
     public int Index { get; set; }
 
     public long Address => _segments.AddressOf(Segment, Offset);
 
-    /// <summary>The sequence of the segment with the whole row, or with the put on which the first edit since builds. Recovery needs all from there on.</summary>
+    /// <summary>
+    /// The sequence number of the segment with the row's last full copy, on which later edits (diffs) are based.
+    /// Recovery needs that segment and all later ones.
+    /// </summary>
     public long From { get; set; }
 
-    /// <summary>Of the edits that the log has on top of the whole row.</summary>
+    /// <summary>The total size of the edits that were logged since the last full copy.</summary>
     public long EditedBytes { get; set; }
 
-    /// <summary>Somebody asked for the row since this was last taken back.</summary>
+    /// <summary>Whether the row has been accessed since this flag was last cleared.</summary>
     public bool IsUsed { get; set; } = true;
 
-    /// <summary>What it takes in memory, as it was last counted.</summary>
+    /// <summary>The row's memory usage when it was last measured.</summary>
     public long CountedBytes { get; set; }
 
     /// <summary>The log offset after the last record of the key.</summary>
@@ -77,7 +83,8 @@ internal sealed unsafe class LargeRecord : IDisposable
             Segment.AttachMemory(_memory.Pointer, memorySlot: -1);
         }
         BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(Offset - EditedPart.PlaceHeaderBytes)..], logEnd);
-        RecordCodec.Write(_memory.Span.Slice(Offset, header.Size), header, key, Row.Summary); // the key may be the one that lies there
+        // The key may point into the old buffer, so that buffer is freed only afterward.
+        RecordCodec.Write(_memory.Span.Slice(Offset, header.Size), header, key, Row.Summary);
         Segment.End = Segment.WrittenEnd = end;
         if (former != _memory)
             former.Dispose();

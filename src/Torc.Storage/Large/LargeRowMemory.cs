@@ -5,8 +5,8 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// Lets the owner of the large rows keep them within their memory. Only the owner knows which rows can give up part of
-/// their memory; the store itself can only write a whole row to the log.
+/// Lets the layer above the store (the owner) keep large rows within their memory limit. Only the owner can page out
+/// part of a row; the store itself can only write an entire row to the log and unload it.
 /// </summary>
 public sealed class LargeRowMemory
 {
@@ -43,8 +43,8 @@ public sealed class LargeRowMemory
     }
 
     /// <summary>
-    /// The owner is paging rows. The store then lets them exceed their limit a little before it unloads any, because a
-    /// row that is unloaded whole has to be loaded whole.
+    /// Whether the owner is currently paging out parts of rows. The store then lets the rows exceed their limit a
+    /// little before it unloads any, because an unloaded row has to be reloaded in full.
     /// </summary>
     public bool IsReleasing
     {
@@ -52,7 +52,7 @@ public sealed class LargeRowMemory
         set => _rows.IsReleasing = value;
     }
 
-    /// <summary>The key is valid until the row changes.</summary>
+    /// <summary>Returns the row at an index, and its key, which is valid until the row changes.</summary>
     public ILargeRow RowAt(int index, out RecordKey key)
     {
         LargeRecord record = _rows.All[index];
@@ -61,7 +61,7 @@ public sealed class LargeRowMemory
         return record.Row;
     }
 
-    /// <summary>Whether a row was used since the last call.</summary>
+    /// <summary>Returns whether a row was accessed since the last call, and clears that flag.</summary>
     public bool TakeUse(int index)
     {
         bool wasUsed = _rows.All[index].IsUsed;
@@ -80,7 +80,7 @@ public sealed class LargeRowMemory
         return true;
     }
 
-    /// <summary>The memory of the row at a place has changed without an edit.</summary>
+    /// <summary>Measures a row's memory again, after its usage changed without a write.</summary>
     public void Recount(in RecordPlace place)
     {
         if (place.Segment?.Large is { } record)

@@ -5,22 +5,32 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Large;
 
-/// <summary>Writes large rows whole to the log, one at a time: when the log has gone on too far, when nobody writes and they have many edits, or when they take too much memory. Then those that are used least go back into the log.</summary>
+/// <summary>
+/// Rewrites large rows to the log in full, one at a time, so that recovery no longer needs their edits (logged diffs).
+/// A row is rewritten when its last full copy is too far behind the tail, or when the store is idle and the row has
+/// many edits. When large rows use too much memory, the least recently used ones are rewritten and unloaded.
+/// </summary>
 internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log)
 {
-    /// <summary>While nobody writes, a row is written whole if its edits have so large a part of its bytes: else a change now and then would cost as much as the row.</summary>
+    /// <summary>
+    /// An idle store rewrites a row only if its edits exceed 1/8 of its size. Otherwise each occasional update would
+    /// cost a full copy of the row.
+    /// </summary>
     private const int EditedOneIn = 8;
 
-    /// <summary>The part of their limit by which the rows may exceed it while their owner is paging them.</summary>
+    /// <summary>Large rows may exceed their memory limit by 1/3 while parts of them are being paged out.</summary>
     private const int LeewayOneIn = 3;
 
-    private int _next; // where the search for one that is not used goes on
-    private long _editsSeen = -1; // when all rows were whole
+    private int _next; // the clock hand of the search for an unused row
+    private long _editsSeen = -1; // the edit count when an idle check last found nothing to rewrite
     private long _fullSince; // the active segment when the disk became full
 
-    /// <summary>Asked when no directory of a dropped partition is left.</summary>
-    /// <param name="isIdle">Nobody writes: all rows may as well be whole.</param>
-    /// <param name="outdated">Segments up to this sequence are to go, so no row may go on needing one.</param>
+    /// <summary>
+    /// Returns the next task, if any. Call it only after the key directories of dropped partitions have been drained,
+    /// because it frees their rows.
+    /// </summary>
+    /// <param name="isIdle">Whether writes have paused, which is a good time to rewrite rows.</param>
+    /// <param name="outdated">The newest segment that must be compacted. No row may keep depending on it.</param>
     public MaintenanceTask? Next(bool isIdle, long outdated)
     {
         rows.ReleaseDropped();
@@ -44,8 +54,8 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
         rows.All.Find(record => record.From < keptFrom || (isIdle && record.EditedBytes > record.Row.Length / EditedOneIn));
 
     /// <summary>
-    /// The disk is full, and compaction finds nothing to do: the rows that keep the oldest segment are written, then it can go. Each is written once, since all of them
-    /// may take more than the space that is left.
+    /// Called when the disk is full and compaction has nothing to do. Rewrites the rows that pin the oldest segment, so
+    /// that it can be removed. Each row is rewritten only once, because together they may exceed the remaining space.
     /// </summary>
     public MaintenanceTask? NextWhenFull()
     {
@@ -62,7 +72,7 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
         return HasRoom(oldest) ? new SettleTask(this, oldest, letsGo: false) : null;
     }
 
-    /// <summary>One that was not asked for since the search was there last: the clock algorithm.</summary>
+    /// <summary>Finds a row that was not accessed since the previous pass, using the clock algorithm.</summary>
     private LargeRecord? LeastUsed()
     {
         for (int step = 0; step <= rows.All.Count; step++)
@@ -91,7 +101,7 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
     {
         public override void Run(IDisk disk)
         {
-            // The row may change: it is read under the lock only.
+            // The row can change, so it is only read under the lock, in End.
         }
 
         internal override void End(Instant now) => settler.Settle(record, letsGo);

@@ -9,21 +9,28 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// The rows that are kept in a form of their own (<see cref="ILargeRow"/>). A change appends an edit to the log, and touches little of the row. The whole row is written again when the log has gone on, so that
-/// the segments which recovery would need can go (<see cref="LargeRowSettler"/>).
+/// The rows that are kept in memory as data structures outside the log (<see cref="ILargeRow"/>). An update appends an
+/// edit (a diff) to the log and touches only a small part of the row. As the log advances,
+/// <see cref="LargeRowSettler"/> rewrites the full row, so that recovery no longer needs the old segments.
 /// </summary>
-/// <remarks>Why not a record for each element: the log would have more than twice as much for a change, memory too, and repair, units and deletes would need a second way.</remarks>
+/// <remarks>
+/// A separate record for each element would more than double both the log volume of an update and the memory usage, and
+/// repair, transactions and deletes would each need a second code path.
+/// </remarks>
 internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions, MemoryLimit limit) : IDisposable
 {
-    /// <summary>So many segments are kept for a row at least before it is written again.</summary>
+    /// <summary>The minimum number of segments by which the log may advance before a row is rewritten.</summary>
     private const int SegmentsMin = 4;
 
     private const int SpanOfRows = 4;
 
-    /// <summary>An edit above this part of its row is not worth it.</summary>
+    /// <summary>An edit is used only if it is less than 1/4 of the size of the row.</summary>
     private const int EditOneIn = 4;
 
-    /// <summary>When their memory is full, a row takes the place of another at one use in so many: one that is read once would cost the log a whole row.</summary>
+    /// <summary>
+    /// When the memory for large rows is full, only one in this many candidates is admitted. Otherwise a row that is
+    /// read just once would displace another row, which costs a full write to the log.
+    /// </summary>
     private const int AdmittedOneIn = 16;
 
     private readonly ByteWriter _buffer = new();
@@ -35,7 +42,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
 
     public List<LargeRecord> All { get; } = [];
 
-    /// <summary>Memory that all take.</summary>
+    /// <summary>The memory that all large rows use.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>See <see cref="MemoryLimit.LargeBytesMax"/>.</summary>
@@ -44,18 +51,22 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>See <see cref="LargeRowMemory.IsReleasing"/>.</summary>
     public bool IsReleasing { get; set; }
 
-    /// <summary>Edits written since the start.</summary>
+    /// <summary>The number of edits written since the store was opened.</summary>
     public long EditsTotal { get; private set; }
 
     /// <summary>
-    /// How far the log may go on before a row is written again. All of them take as many segments as they have bytes, and half as many more where they do not fill one:
-    /// with less than that they would be written for ever. What is written again is to stay a small part of the log.
+    /// The number of segments by which the log may advance before a row is rewritten. Rewriting all rows takes up to
+    /// 1.5 times their size, because segments are not filled completely, so a lower limit would cause endless
+    /// rewriting. The limit is well above that, to keep rewrites a small share of the log.
     /// </summary>
     public long SegmentsMax => Math.Max(SegmentsMin, SpanOfRows * Bytes / options.SegmentBytes);
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
-    /// <summary>The least <see cref="LargeRecord.From"/>. Asked for each segment, while there may be many thousand rows.</summary>
+    /// <summary>
+    /// The minimum <see cref="LargeRecord.From"/> of all rows. It is cached, because it is read for every segment and
+    /// there may be thousands of rows.
+    /// </summary>
     public long OldestFrom
     {
         get
@@ -66,16 +77,17 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         }
     }
 
-    /// <summary>Recovery needs what lies in the segment.</summary>
+    /// <summary>Whether recovery needs the segment to rebuild a large row.</summary>
     public bool Needs(Segment segment) => !IsMemoryOnly && segment.Sequence >= OldestFrom;
 
-    /// <summary>Makes a row large. False: it stays where it is.</summary>
-    /// <param name="log">That has the row.</param>
-    /// <param name="key">Of the row.</param>
-    /// <param name="found">Its record.</param>
-    /// <param name="edited">Which may have the row now.</param>
+    /// <summary>Converts an ordinary row to a large row. Returns false if the row is left unchanged.</summary>
+    /// <param name="log">The log that contains the row.</param>
+    /// <param name="key">The row's key.</param>
+    /// <param name="found">The row's current record.</param>
+    /// <param name="edited">The buffers of edited rows, one of which may hold that record.</param>
     /// <param name="isForPaging">
-    /// The row is about to leave memory, so the record may be on disk, and the large rows may be at their limit.
+    /// Whether the row is converted in order to page it out. The record may then be on disk only, and the large rows
+    /// may be at their memory limit.
     /// </param>
     public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool isForPaging)
     {
@@ -100,26 +112,33 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         return true;
     }
 
-    /// <summary>A row that is about to outgrow a record can do so only as a large one, however short memory is.</summary>
+    /// <summary>
+    /// Whether a row may become a large row. A row that is close to the maximum record size is admitted even if memory
+    /// is low, because only large rows can grow beyond that size.
+    /// </summary>
     private bool Admits(int rowBytes, bool isForPaging) => rowBytes >= options.LargeRows!.BytesMin
         && (rowBytes > options.RecordBytesMax / 2 || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
             && (IsMemoryOnly || isForPaging || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
 
-    /// <summary>Recovery found edits of a large row: keeps it as if they had just been made.</summary>
+    /// <summary>Registers a large row that recovery has rebuilt from edits, and returns its address.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
     {
         LargeRecord record = Add(row, header with { RowLength = row.Summary.Length }, key, logEnd, from);
-        record.EditedBytes = row.Length; // how many there are was not counted
+        record.EditedBytes = row.Length; // recovery does not measure the edits, so assume there are many
         return record.Address;
     }
 
-    /// <summary>Makes a change, and writes it to the log. Anything but <see cref="PutOutcome.Done"/>: nothing has happened.</summary>
-    /// <param name="log">That takes it.</param>
-    /// <param name="place">Of its record.</param>
-    /// <param name="flags">Of the new row.</param>
-    /// <param name="version">Of the new row.</param>
-    /// <param name="difference">Between the rows.</param>
-    /// <param name="isElsewhere">The change may use the memory that is reserved for deletes.</param>
+    /// <summary>
+    /// Applies and logs an update. Nothing changes unless the result is <see cref="PutOutcome.Done"/>.
+    /// </summary>
+    /// <param name="log">The log to append to.</param>
+    /// <param name="place">The location of the row's record.</param>
+    /// <param name="flags">The flags of the new row.</param>
+    /// <param name="version">The version of the new row.</param>
+    /// <param name="difference">The difference between the old and new rows.</param>
+    /// <param name="isElsewhere">
+    /// Whether another replica already has the update, which may then use the memory that is reserved for deletes.
+    /// </param>
     public PutOutcome Edit(
         LogTail log, in RecordPlace place, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
         bool isElsewhere)
@@ -142,7 +161,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
             return outcome;
         if (isEdit)
         {
-            Check.That(log.Active!.TakesEdits); // as all that are made since the row was kept
+            Check.That(log.Active!.TakesEdits); // true of every segment since the row became large
             _buffer.Clear();
             _buffer.WriteInt64(record.LogEnd);
             _buffer.Write(difference);
@@ -163,7 +182,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         return PutOutcome.Done;
     }
 
-    /// <summary>Makes room in the log for all of a row. A stub may be too long for that, until its owner has made it shorter.</summary>
+    /// <summary>
+    /// Reserves log space for the full row. A chunk manifest can be too long for one record until the layer above has
+    /// shortened it.
+    /// </summary>
     public PutOutcome Reserve(LogTail log, LargeRecord record, AppendUse use)
     {
         record.Bytes(out RecordHeader header);
@@ -171,7 +193,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         return size > options.RecordBytesMax ? PutOutcome.TooLarge : IsMemoryOnly ? PutOutcome.Done : log.Reserve((int)size, use);
     }
 
-    /// <summary>Writes a row whole that stays large, and counts its memory anew.</summary>
+    /// <summary>Writes the full row to the log while keeping it in memory, and measures its memory again.</summary>
     public PutOutcome Rewrite(LogTail log, LargeRecord record, AppendUse use)
     {
         Count(record);
@@ -184,12 +206,12 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         return outcome;
     }
 
-    /// <summary>Writes a row whole to the log, which has room; gives the address.</summary>
-    /// <param name="log">That takes it.</param>
-    /// <param name="record">Of the row.</param>
-    /// <param name="header">Of a record of the row.</param>
-    /// <param name="key">Of the record.</param>
-    /// <param name="letsGo">It is to be read there from now on.</param>
+    /// <summary>Appends the full row to the log and returns its address.</summary>
+    /// <param name="log">The log, in which space must have been reserved.</param>
+    /// <param name="record">The row's in-memory record.</param>
+    /// <param name="header">A header with the row's current version and flags.</param>
+    /// <param name="key">The row's key.</param>
+    /// <param name="letsGo">Whether the row will be read from the log from now on.</param>
     private long WriteWhole(
         LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
     {
@@ -206,7 +228,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         return address;
     }
 
-    /// <summary>Lets the next row rest (<see cref="ILargeRow.Rest"/>).</summary>
+    /// <summary>Calls <see cref="ILargeRow.Rest"/> on the next row, in round-robin order.</summary>
     public void RestNext()
     {
         if (All.Count == 0)
@@ -216,7 +238,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         Count(All[_rested]);
     }
 
-    /// <summary>Another record took the place of a row.</summary>
+    /// <summary>Frees a row that another record has replaced.</summary>
     public void Remove(LargeRecord record)
     {
         Unlist(record);
@@ -225,7 +247,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         record.Dispose();
     }
 
-    /// <summary>A partition is dropped. Its directory may name the places for a while.</summary>
+    /// <summary>
+    /// Removes the rows of a dropped partition. They are freed later, because the partition's key directory still
+    /// points to them.
+    /// </summary>
     public void Drop(byte keyspace, ushort partition)
     {
         for (int index = All.Count - 1; index >= 0; index--)
@@ -239,7 +264,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         }
     }
 
-    /// <summary>No directory of a dropped partition is left.</summary>
+    /// <summary>Frees the rows of dropped partitions. Call it once their key directories have been drained.</summary>
     public void ReleaseDropped()
     {
         foreach (LargeRecord record in _dropped)
@@ -252,7 +277,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
 
     public bool Has(LargeRecord record) => record.Index < All.Count && All[record.Index] == record;
 
-    /// <summary>Writes a row whole to the log, which must have room, and drops it from memory.</summary>
+    /// <summary>Writes the full row to the log, which must have room, and drops it from memory.</summary>
     public void Unload(LogTail log, LargeRecord record)
     {
         ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
@@ -298,7 +323,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         Leave(record);
     }
 
-    /// <summary>The row needs its segment no longer.</summary>
+    /// <summary>Invalidates the cached minimum if the row was pinning the oldest segment.</summary>
     private void Leave(LargeRecord record) => _isOldestKnown &= record.From != _oldestFrom;
 
     public void Count(LargeRecord record)

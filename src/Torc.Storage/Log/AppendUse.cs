@@ -1,14 +1,16 @@
 namespace Torc.Storage.Log;
 
-/// <summary>What a record is appended for: the greater, the more of the reserve it may use.</summary>
+/// <summary>
+/// The priority of a log append. When space is low, a higher priority may use more of the reserved space.
+/// </summary>
 internal enum AppendUse
 {
-    /// <summary>Ordinary puts leave the reserve alone.</summary>
+    /// <summary>Ordinary puts may not use the reserve.</summary>
     Put,
 
-    /// <summary>Deletes make space in the end, and may use half of the reserve.</summary>
+    /// <summary>Deletes free space eventually, and may use half of the reserve.</summary>
     Delete,
 
-    /// <summary>Compaction makes space at once, and may use all of it.</summary>
+    /// <summary>Compaction frees space immediately, and may use the entire reserve.</summary>
     Compaction,
 }

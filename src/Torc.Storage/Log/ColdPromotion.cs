@@ -4,33 +4,41 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// Brings a record that was read from disk back into memory, by copying it to the tail of the log as compaction does: when it is read
-/// from disk for the second time within a while. Why not at the first: most records that are read once are not read again
-/// soon, and each copy pushes something else out, and is written. Why not a cache beside the log: it would need its own memory,
-/// its own eviction, and a second place to look a key up in.
+/// Brings a record back into memory when it is read from disk twice within a short time, by copying it to the tail of
+/// the log as compaction does. The first read does not promote it, because most records are not read again soon, and
+/// each copy displaces other data and costs a write. A separate read cache would need its own memory, its own eviction
+/// and a second lookup.
 /// </summary>
 internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, RecordMover mover, LogTail log)
 {
-    /// <summary>One read is remembered for so many bytes of the budget, in four bytes: as long as an ordinary record would stay in memory.</summary>
+    /// <summary>
+    /// The table of recent reads has one four-byte slot per this many bytes of the memory limit, so a read is
+    /// remembered about as long as a typical record stays in memory.
+    /// </summary>
     private const int BudgetBytesPerRead = 256;
 
     private const int RememberedMin = 1 << 12, RememberedMax = 1 << 24;
 
-    /// <summary>A record above this part of a segment stays where it is.</summary>
+    /// <summary>A record that is larger than 1/256 of a segment is never promoted.</summary>
     private const int LargeOneIn = 256;
 
     /// <summary>
-    /// Copying a long record costs several times as much as reading it. It is copied only if its second read comes
-    /// before a small part of the memory has been read.
+    /// Copying a long record costs several times as much as reading it, so it is promoted only if it is read again
+    /// before other disk reads add up to about 1/16 of the memory limit.
     /// </summary>
     private const int LongBytesMin = 4 << 10;
     private const int LongReadsOneIn = 16;
 
-    private uint[]? _seen; // made at the first read from disk: most stores have none. A later hash takes the place of an earlier one.
+    // Fingerprints of recently read keys, overwritten on collision. Allocated lazily, as most stores never read from
+    // disk.
+    private uint[]? _seen;
 
     public long PromotedTotal { get; private set; }
 
-    /// <summary>Takes a record that a finished cold read found. True: it has moved to <paramref name="located"/>, whose bytes stay where they were read to.</summary>
+    /// <summary>
+    /// Considers promoting a record that was just read from disk. On success, <paramref name="located"/> has the new
+    /// address, but its bytes still refer to the read buffer.
+    /// </summary>
     public bool TryPromote(in RecordKey key, ref Located located)
     {
         if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
@@ -55,7 +63,7 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
         // Fewer long records fit into memory, so they use fewer slots and are forgotten sooner.
         int slots = bytes < LongBytesMin ? _seen.Length : Math.Max(1, _seen.Length >> SlotsShiftOf(bytes));
         ref uint seen = ref _seen[hash & ((uint)slots - 1)];
-        uint mark = (uint)(hash >> 32) | 1; // never that of an empty place
+        uint mark = (uint)(hash >> 32) | 1; // never 0, which marks an empty slot
         if (seen == mark)
             return true;
         seen = mark;

@@ -7,18 +7,22 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// Visits the records of a partition in order of hash, a range at a time. The directory keeps that order by buckets only, so a
-/// range is collected, hashed, filtered and sorted in scratch arrays that are kept from scan to scan.
+/// Visits the records of a partition in hash order, one range at a time. The key directory is only ordered by bucket,
+/// so each range is collected, hashed, filtered and sorted in reusable scratch arrays.
 /// </summary>
 internal sealed class HashScan(SegmentTable segments, ulong logId)
 {
-    /// <summary>Entries of one range; more are asked for than visited when a bucket is crowded.</summary>
+    /// <summary>
+    /// The maximum number of entries requested for one range. The directory may return slightly more.
+    /// </summary>
     public const int BudgetMax = 4096;
 
-    /// <summary>A range that needs the disk is cut to about this many records, so that one cold read stays small.</summary>
+    /// <summary>
+    /// A range that needs the disk is reduced to about this many records, to keep each batch of reads small.
+    /// </summary>
     public const int ColdBudgetMax = 64;
 
-    /// <summary>So many records ahead memory is asked for: they lie in the order in which they were written, each a miss of its own.</summary>
+    /// <summary>The prefetch distance. Records are stored in write order, so each access is a cache miss.</summary>
     private const int AheadRecords = 12;
 
     private readonly List<long> _collected = [];
@@ -66,7 +70,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         return sawDamage ? ScanOutcome.Damaged : ScanOutcome.Done;
     }
 
-    /// <summary>Records looked at since the start.</summary>
+    /// <summary>The number of records examined since the store was opened.</summary>
     public long ScannedTotal { get; private set; }
 
     private ulong Collect(PartitionState partition, ulong fromHash, int budget)
@@ -100,7 +104,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         return missing;
     }
 
-    /// <summary>Empty when it cannot be read.</summary>
+    /// <summary>Returns the record at an address, or an empty span if it is unreadable.</summary>
     private ReadOnlySpan<byte> RecordAt(long address, ColdRead? finished, out long logOffset)
     {
         Segment segment = segments.At(address, out int offset);

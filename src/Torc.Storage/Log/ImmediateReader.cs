@@ -6,8 +6,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// Reads a record of a known length within a turn, with one system call and no allocation. It is for immutable records,
-/// and only for the usual case: anything that it does not find intact is left to <see cref="ShardStore.Find"/>.
+/// Reads a record of known length synchronously under the shard's lock, with one system call and no allocation. This is
+/// a fast path for immutable records. If it does not find an intact record, the caller falls back to
+/// <see cref="ShardStore.Find"/>.
 /// </summary>
 internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
 {
@@ -15,7 +16,9 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
 
     private byte[] _buffer = [];
 
-    /// <summary>The record's bytes are valid until the next call. The outcome is never Damaged.</summary>
+    /// <summary>
+    /// Looks up a key. The record's bytes are valid until the next call, and the outcome is never Damaged.
+    /// </summary>
     public FindOutcome Find(
         PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out Located located)
     {

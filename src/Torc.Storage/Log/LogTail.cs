@@ -6,10 +6,13 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// The end of the log: appends records to the memory of the active segment, and hands what was appended to flush groups. A log
-/// offset is segment sequence times segment bytes plus offset, so it only grows; between two segments it jumps.
-/// One group may write while another syncs: a sync covers what was written before it began, and nothing waits for it that does not have to.
-/// Invariant: written ≤ appended, durable ≤ written; everything not written is in memory.
+/// The tail of the log. It appends records to the memory of the active segment, and hands them to flush groups, which
+/// write them to disk. A log offset is the segment's sequence number times the segment size, plus the offset in the
+/// segment, so offsets only grow but have gaps between segments. A run is one lifetime of the process, and a mark is a
+/// record that stores the durable offset.
+/// One group may write while another syncs. A sync covers the data that was written before it began, and does not delay
+/// later writes.
+/// Invariants: durable ≤ written ≤ appended, and all unwritten data is in memory.
 /// </summary>
 internal sealed class LogTail : IDisposable
 {
@@ -29,18 +32,22 @@ internal sealed class LogTail : IDisposable
     private Instant _lastSync;
     private long _namedOffset;
 
-    /// <param name="segments">Of the log.</param>
-    /// <param name="supply">Of segments to come.</param>
-    /// <param name="options">Of the store.</param>
-    /// <param name="limit">Of the store's memory.</param>
-    /// <param name="budget">In memory mode.</param>
-    /// <param name="reached">Null in memory mode, and when there was no space for it. Disposed with the log.</param>
-    /// <param name="logId">Of the log.</param>
-    /// <param name="run">Sequence of this run's first segment.</param>
-    /// <param name="offset">Where the log ends.</param>
-    /// <param name="now">The instant.</param>
+    /// <param name="segments">The log's segments.</param>
+    /// <param name="supply">Provides new segments.</param>
+    /// <param name="options">The store's options.</param>
+    /// <param name="limit">The store's memory limit.</param>
+    /// <param name="budget">The memory budget of a store without files, and otherwise null.</param>
+    /// <param name="reached">
+    /// The file that records the durable offset, which the log takes ownership of. Null in memory mode, or if there was
+    /// no space to create it.
+    /// </param>
+    /// <param name="logId">The log's unique ID.</param>
+    /// <param name="run">The sequence number of this run's first segment.</param>
+    /// <param name="offset">The current end of the log.</param>
+    /// <param name="now">The current time.</param>
     public LogTail(
-        SegmentTable segments, SegmentSupply supply, StorageOptions options, MemoryLimit limit, MemoryBudget? budget, ReachedFile? reached, ulong logId, long run, long offset, Instant now)
+        SegmentTable segments, SegmentSupply supply, StorageOptions options, MemoryLimit limit, MemoryBudget? budget,
+        ReachedFile? reached, ulong logId, long run, long offset, Instant now)
     {
         (_limit, _budget) = (limit, budget);
         _reached = reached;
@@ -60,27 +67,28 @@ internal sealed class LogTail : IDisposable
 
     public ulong LogId { get; }
 
-    /// <summary>Sequence of this run's first segment.</summary>
+    /// <summary>The sequence number of this run's first segment.</summary>
     public long Run { get; }
 
     public Segment? Active { get; private set; }
 
     public long AppendedOffset { get; private set; }
 
-    /// <summary>Everything below it is with the operating system: it outlives the process.</summary>
+    /// <summary>The offset up to which data has been handed to the OS, so that it survives a process crash.</summary>
     public long WrittenOffset { get; private set; }
 
     public long DurableOffset { get; private set; }
 
     /// <summary>
-    /// Whether what is to be written next may be written without a sync that follows at once. Never under <see cref="Durability.Always"/>. The first group of
-    /// a run is synced whatever the durability, because it holds what the node concluded from the previous run; so is a clean-stop mark.
+    /// Whether the next write may be issued without an immediate sync. That is never the case under
+    /// <see cref="Durability.Always"/>. A clean-stop mark is always synced, and so is the first group of a run, because
+    /// it records the node's conclusions about the previous run.
     /// </summary>
     public bool WritesAlone => _options.Durability != Durability.Always && SyncsTotal > 0 && !_isStopped;
 
     public long UnwrittenBytes { get; private set; }
 
-    /// <summary>Bytes of what was put, forgotten and dropped: all that is neither a copy nor a mark.</summary>
+    /// <summary>The bytes appended for writes and removals, excluding compaction copies and marks.</summary>
     public long PutBytesTotal { get; private set; }
 
     public long AppendedBytesTotal { get; private set; }
@@ -89,16 +97,18 @@ internal sealed class LogTail : IDisposable
 
     public long SyncsTotal { get; private set; }
 
-    /// <summary>Bytes that can be appended before the disk has to give more.</summary>
+    /// <summary>The bytes that can be appended without allocating more disk space.</summary>
     public long RoomBytes =>
         (Active == null ? 0 : Active.SegmentBytes - Active.End) + ((_supply.SpareCount + (_supply.Next == null ? 0 : 1)) * (long)_options.SegmentBytes);
 
-    /// <summary>Whether the log can take what nobody waits for without delaying what somebody does.</summary>
+    /// <summary>Whether the log can accept optional background appends without delaying clients' writes.</summary>
     public bool HasEase => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && Active != null && _supply.Next != null && _supply.IsReserveWhole;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
-    /// <summary>Bytes of records that a use can append before the disk has to give more.</summary>
+    /// <summary>
+    /// Returns the record bytes that can be appended at a priority without allocating more disk space.
+    /// </summary>
     public long RoomFor(AppendUse use)
     {
         bool mayUseActive = Active != null && (use >= _supply.LeastUse || use >= Active.LeastUse);
@@ -107,14 +117,16 @@ internal sealed class LogTail : IDisposable
         return activeBytes + (_supply.SegmentsFor(use) * segmentBytes);
     }
 
-    /// <summary>Takes the first segment of the run, if there is one.</summary>
+    /// <summary>Activates the first segment of the run, if it has been prepared.</summary>
     public void Start()
     {
         if (_supply.Next != null)
             TakeNext();
     }
 
-    /// <summary>Makes room for a record in the active segment, taking the next one when needed.</summary>
+    /// <summary>
+    /// Ensures that the active segment has room for a record, switching to the next segment if needed.
+    /// </summary>
     public PutOutcome Reserve(int bytes, AppendUse use)
     {
         Check.That(!_isStopped);
@@ -139,7 +151,9 @@ internal sealed class LogTail : IDisposable
         return PutOutcome.Done;
     }
 
-    /// <summary>Leaves the active segment for the next one although it is not full, so that compaction can take it. False: there is no next one.</summary>
+    /// <summary>
+    /// Seals the active segment early, so that it can be compacted. Returns false if no next segment is ready.
+    /// </summary>
     public bool TryTakeNext()
     {
         if (Active == null || _supply.Next == null)
@@ -148,7 +162,7 @@ internal sealed class LogTail : IDisposable
         return true;
     }
 
-    /// <summary>Appends a record that <see cref="Reserve"/> made room for; gives its address.</summary>
+    /// <summary>Appends a record for which <see cref="Reserve"/> has made room, and returns its address.</summary>
     public long Append(in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         Segment active = Active!;
@@ -167,7 +181,7 @@ internal sealed class LogTail : IDisposable
         return _segments.AddressOf(active, offset);
     }
 
-    /// <summary>The same for a row that lies in pieces, which are put together in the log.</summary>
+    /// <summary>Like <see cref="Append"/>, but serializes a large row directly into the log.</summary>
     public long AppendLarge(in RecordHeader header, ReadOnlySpan<byte> key, ILargeRow row)
     {
         Segment active = Active!;
@@ -176,7 +190,10 @@ internal sealed class LogTail : IDisposable
         return Append(header, key, place);
     }
 
-    /// <summary>Appends a forget or drop record, which covers what lies before it. Without files nobody would ever read it: then that takes no memory, and always works.</summary>
+    /// <summary>
+    /// Appends a record that cancels all earlier records of a key (Forget) or partition (Drop). Only recovery reads it,
+    /// so a store without files appends nothing and always succeeds.
+    /// </summary>
     public PutOutcome AppendControl(RecordKind kind, byte keyspace, ushort partition, ReadOnlySpan<byte> key)
     {
         if (_budget != null)
@@ -188,13 +205,13 @@ internal sealed class LogTail : IDisposable
         PutOutcome reserved = Reserve(size, AppendUse.Delete);
         if (reserved != PutOutcome.Done)
             return reserved;
-        Segment active = Active!; // that the reserve call has chosen
+        Segment active = Active!; // Reserve may have switched segments
         Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (ulong)active.EndOffset, key.Length, 0), key, default);
         active.AddControl(size);
         return PutOutcome.Done;
     }
 
-    /// <summary>Appends a record as it is; only its place and so its checksum change.</summary>
+    /// <summary>Appends a copy of a record. Only its checksum changes, because that depends on the position.</summary>
     public long AppendCopy(ReadOnlySpan<byte> record)
     {
         Segment active = Active!;
@@ -213,7 +230,7 @@ internal sealed class LogTail : IDisposable
         return _segments.AddressOf(active, offset);
     }
 
-    /// <summary>Names the durable offset although nothing else is appended, so that the last group counts as durable in recovery.</summary>
+    /// <summary>Appends a mark while the log is idle, so that recovery knows that the last group was durable.</summary>
     public void AppendIdleMark()
     {
         if (!_isStopped && !_isWriting && !_isSyncing && UnwrittenBytes == 0 && DurableOffset - _namedOffset > 2 * MarkBytes
@@ -221,7 +238,7 @@ internal sealed class LogTail : IDisposable
             AppendMark(RecordKind.FlushMark);
     }
 
-    /// <summary>Appends the clean-stop mark, which the next group writes after it synced everything before.</summary>
+    /// <summary>Appends the clean-stop mark, which the next group writes after syncing all earlier data.</summary>
     public PutOutcome Stop()
     {
         if (IsMemoryOnly || _isStopped)
@@ -235,7 +252,10 @@ internal sealed class LogTail : IDisposable
         return PutOutcome.Done;
     }
 
-    /// <summary>See <see cref="ShardStore.BeginFlush"/>; <paramref name="mustSync"/> when a compacted segment waits for it.</summary>
+    /// <summary>
+    /// See <see cref="ShardStore.BeginFlush"/>. <paramref name="mustSync"/> forces a sync, because the removal of a
+    /// compacted segment is waiting for it.
+    /// </summary>
     public FlushGroup? BeginFlush(Instant now, bool mustSync)
     {
         if (IsMemoryOnly || _isWriting || _isSyncing || _isStopWritten)
@@ -258,7 +278,10 @@ internal sealed class LogTail : IDisposable
         return _writer;
     }
 
-    /// <summary>See <see cref="ShardStore.BeginSync"/>; <paramref name="mustSync"/> when a compacted segment waits for it.</summary>
+    /// <summary>
+    /// See <see cref="ShardStore.BeginSync"/>. <paramref name="mustSync"/> forces a sync, because the removal of a
+    /// compacted segment is waiting for it.
+    /// </summary>
     public FlushGroup? BeginSync(Instant now, bool mustSync)
     {
         if (IsMemoryOnly || _isSyncing || _unsynced.Count == 0 || !WritesAlone || !IsSyncDue(now, mustSync))
@@ -316,7 +339,9 @@ internal sealed class LogTail : IDisposable
         _isWriting = true;
     }
 
-    /// <summary>What is written from now on is for the next sync, also in a segment of this one.</summary>
+    /// <summary>
+    /// Assigns the unsynced segments to a group. Later writes, even to the same segments, need another sync.
+    /// </summary>
     private void TakeUnsynced(FlushGroup group)
     {
         foreach (Segment segment in _unsynced)
@@ -336,7 +361,7 @@ internal sealed class LogTail : IDisposable
 
     private static bool Fits(Segment segment, int bytes) => bytes <= segment.SegmentBytes - MarkBytes - segment.End;
 
-    // What never leaves memory is never verified.
+    // A store without files never verifies records, so it skips the checksum.
     private void Checksum(Span<byte> record, Segment segment, int offset)
     {
         if (!IsMemoryOnly)
@@ -390,6 +415,8 @@ internal sealed class LogTail : IDisposable
             WrittenOffset = DurableOffset = AppendedOffset;
     }
 
-    /// <summary>Keyspace 0 never does, which spares most writes the call.</summary>
+    /// <summary>
+    /// Whether a keyspace holds chunks of large values. Keyspace 0 never does, which saves most writes a call.
+    /// </summary>
     private bool HoldsChunks(byte keyspace) => keyspace != 0 && _options.LargeRows?.HoldsChunks(keyspace) == true;
 }

@@ -5,7 +5,10 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Log;
 
-/// <summary>Where a record lies. <see cref="Record"/> is empty for one that cannot be read, and <see cref="Header"/> then a guess.</summary>
+/// <summary>
+/// A record and its location. If the record is unreadable, <see cref="Record"/> is empty and <see cref="Header"/> is
+/// unreliable.
+/// </summary>
 internal ref struct Located
 {
     public long Address;
@@ -15,16 +18,17 @@ internal ref struct Located
     public RecordHeader Header;
 }
 
-/// <summary>From a key to its record, in memory or in a finished cold read.</summary>
+/// <summary>Finds the record of a key, either in memory or in the results of a finished disk read.</summary>
 internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
 {
     /// <summary>
-    /// Nearly every record that is there and in memory is found here: by the first tag that matches. False: there is none for sure when
-    /// <paramref name="isAbsent"/>, and nothing is said otherwise.
+    /// The fast path, which checks only the first directory entry whose tag (partial hash) matches, and finds almost
+    /// all records that are in memory. A false result is conclusive only if <paramref name="isAbsent"/> is true.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryGuess(
-        PartitionState partition, scoped in RecordKey key, out long address, out Segment segment, out int offset, out ReadOnlySpan<byte> record, out bool isAbsent)
+        PartitionState partition, scoped in RecordKey key, out long address, out Segment segment, out int offset,
+        out ReadOnlySpan<byte> record, out bool isAbsent)
     {
         if (partition.Directory.TryGuess(key.Hash, out address, out isAbsent))
         {
@@ -44,9 +48,10 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
     }
 
     /// <summary>
-    /// Compares the key with every record whose tag matches. Damaged: one of them cannot be read and none of the others is the
-    /// key's; <paramref name="located"/> then names it if the damage left the key readable, and has no segment otherwise.
-    /// Cold: <paramref name="missing"/> names a record to read.
+    /// Compares the key with every record whose tag matches. Returns Cold if the record at <paramref name="missing"/>
+    /// must first be read from disk. Returns Damaged if a candidate is unreadable and no other candidate has the key.
+    /// In that case <paramref name="located"/> identifies the damaged record if its key is still readable and matches,
+    /// and has no segment otherwise.
     /// </summary>
     public FindOutcome Find(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out Located located, out long missing)
     {

@@ -7,19 +7,22 @@ namespace Torc.Storage.Log;
 
 internal enum MoveOutcome
 {
-    /// <summary>The directory names another record for the key, or none.</summary>
+    /// <summary>The record is obsolete, because the key directory no longer points to it.</summary>
     Dead,
 
     Moved,
 
-    /// <summary>The tail has no room now; ask again later.</summary>
+    /// <summary>The log has no room now. Retry later.</summary>
     NoRoom,
 }
 
-/// <summary>Copies live records to the tail of the log: compaction and promotion. A copy is the newest record of its key, as its source was.</summary>
+/// <summary>
+/// Copies live records to the tail of the log, for compaction or to keep them in memory. The copy replaces the original
+/// as the latest record of its key.
+/// </summary>
 internal sealed class RecordMover(SegmentTable segments, PartitionTable partitions, Suspects suspects, LogTail log)
 {
-    /// <summary>Asks for the bucket of a key whose record will be moved.</summary>
+    /// <summary>Prefetches the directory bucket of a key whose record is about to be moved.</summary>
     public void Prefetch(byte keyspace, ushort partition, ulong hash) => partitions.Get(keyspace, partition)?.Directory.Prefetch(hash);
 
     public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendUse use) =>
@@ -42,8 +45,8 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     }
 
     /// <summary>
-    /// Carries a forget or drop record over, with the offset that it covers up to, while any older segment may still hold what it
-    /// covers. False: no room now.
+    /// Copies a Forget or Drop record, which cancels the records of a key or partition before a log offset, if another
+    /// segment may still contain such records. The copy keeps that offset. Returns false if the log has no room now.
     /// </summary>
     public bool MoveControl(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
     {
@@ -58,7 +61,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         return true;
     }
 
-    /// <summary>The directory names the record.</summary>
+    /// <summary>Whether the key directory still points to the record.</summary>
     public bool IsLive(Segment source, int offset, in RecordHeader header, ulong hash) => IsLive(source, offset, header, hash, out _);
 
     private bool IsLive(Segment source, int offset, in RecordHeader header, ulong hash, out PartitionState? partition)

@@ -4,12 +4,15 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// Nothing of a memory store's log is ever read again in its order, so a row that is no longer than the one before goes into its place: little is left
-/// behind to compact, and no memory is needed, which lets deletes go on when there is none.
+/// Overwrites a record in place with one of the same or a smaller size. This is safe in a store without files, whose
+/// log is never replayed. It leaves little garbage to compact and needs no new memory, so deletes still work when
+/// memory is full.
 /// </summary>
 internal static class RecordOverwrite
 {
-    public static void Run(SegmentTable segments, MemoryBudget budget, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
+    public static void Run(
+        SegmentTable segments, MemoryBudget budget, in RecordPlace old, in RecordHeader header,
+        ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         Segment segment = segments.At(old.Address, out int offset);
         int size = header.Size, rest = RecordCodec.RestBytes(segment.Bytes(offset, old.Size));

@@ -7,15 +7,17 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Log;
 
 /// <summary>
-/// Unreadable records that may belong to a key that was put or forgotten. The directory keeps only a part of the hash, so such a record may be another key's, and its
-/// entry has to stay. A later read may succeed, after an error of the device. If the record is the key's, it is taken out as one that was replaced. Otherwise it is no
-/// suspect any more.
+/// Tracks suspects: unreadable records that may belong to a key that has since been overwritten or removed. The key
+/// directory stores only part of each hash, so such a record might belong to another key, and its entry has to stay. If
+/// a later read succeeds because the device error was transient, the suspect is resolved: it is removed as obsolete if
+/// it has that key, and otherwise becomes an ordinary record again.
 /// </summary>
 /// <remarks>
-/// Invariant: scans, compaction and loading, which get the bytes of records that were not in memory, settle each suspect here before they believe its entry. Otherwise
-/// a copy at the tail would win over the record that replaced it. So no suspect is in memory, and look-ups there need not ask. A look-up of the key itself passes its
-/// suspects over. In memory only: recovery goes by the order of the log. As many as there are records that cannot be read, times the keys that look like
-/// one of them, which is hardly ever a second.
+/// Invariant: scans, compaction and segment loading resolve each suspect that they read from disk before they trust its
+/// directory entry. Otherwise a copy at the tail would override the newer record. No suspect is therefore ever in
+/// memory, and in-memory lookups need no check. A lookup of the overwritten key skips its suspects.
+/// The table is not persisted, because recovery uses the log order. It has one entry per unreadable record, which
+/// almost always lists a single key.
 /// </remarks>
 internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
 {
@@ -26,7 +28,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
 
     public bool IsEmpty => _byAddress.Count == 0;
 
-    /// <summary>The record at the address was replaced or forgotten, if it is this key's.</summary>
+    /// <summary>Records that the unreadable record at an address is obsolete if it belongs to this key.</summary>
     public void Add(long address, Segment segment, ReadOnlySpan<byte> key)
     {
         ref Suspect? suspect = ref CollectionsMarshal.GetValueRefOrAddDefault(_byAddress, address, out _);
@@ -38,11 +40,14 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
             RemoveStale();
     }
 
-    /// <summary>Whatever the record at the address is, it is not the key's last.</summary>
+    /// <summary>Whether the record at an address cannot be the latest record of this key.</summary>
     public bool IsPassedOver(long address, Segment segment, ReadOnlySpan<byte> key) =>
         _byAddress.TryGetValue(address, out Suspect? suspect) && suspect.Segment == segment && suspect.Has(key);
 
-    /// <summary>An intact record was read. True: it was replaced or forgotten before, and has left the directory now.</summary>
+    /// <summary>
+    /// Resolves a record that was read intact. Returns true if it was obsolete and has now been removed from the
+    /// directory.
+    /// </summary>
     public bool Settle(Segment segment, int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
         long address = segments.AddressOf(segment, offset);
@@ -60,7 +65,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
         return true;
     }
 
-    /// <summary>All records of the segment are intact and in memory.</summary>
+    /// <summary>Resolves the suspects of a segment that has been verified and loaded into memory.</summary>
     public void OnLoaded(Segment segment)
     {
         foreach ((long address, Suspect suspect) in _byAddress)
@@ -72,7 +77,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
         }
     }
 
-    /// <summary>Forgets those whose segment is gone.</summary>
+    /// <summary>Removes the suspects whose segments no longer exist.</summary>
     private void RemoveStale()
     {
         foreach ((long address, Suspect suspect) in _byAddress)

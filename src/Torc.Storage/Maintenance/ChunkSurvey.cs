@@ -6,19 +6,23 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Maintenance;
 
-/// <summary>A record that may be needed.</summary>
-/// <param name="Offset">In its segment.</param>
-/// <param name="Hash">Of its key.</param>
+/// <summary>A record that compaction may have to copy.</summary>
+/// <param name="Offset">The record's offset in its segment.</param>
+/// <param name="Hash">The hash of the record's key.</param>
 internal readonly record struct Survivor(int Offset, byte Keyspace, ushort Partition, ulong Hash);
 
 /// <summary>
-/// Walks a chunk of a full segment for records that are not known to be dead. That is most of what compaction costs. A full segment does not change, and what died
-/// stays dead, so the walk is done outside the shard's lock. Under the lock only the records that were found are looked up and copied. In a
-/// memory store a record may be overwritten meanwhile, by one of the same key that is no longer.
+/// Scans a chunk of a sealed segment for records that are not known to be dead, which is most of the cost of
+/// compaction. The scan runs outside the shard's lock, because a sealed segment does not change and dead records stay
+/// dead. Only the records that it finds are looked up and copied under the lock. As an exception, a store without files
+/// may concurrently overwrite a record with one that has the same key and the same or a smaller size.
 /// </summary>
 internal sealed class ChunkSurvey
 {
-    /// <summary>So far ahead memory is asked for: a segment that was not looked at for long is in no cache, and records of any length make a stride that the processor does not guess.</summary>
+    /// <summary>
+    /// The prefetch distance. An old segment is not in the CPU cache, and the hardware prefetcher cannot predict the
+    /// stride of variable-length records.
+    /// </summary>
     private const int AheadBytes = 2_048;
 
     private const int LineBytes = 64;
@@ -27,16 +31,18 @@ internal sealed class ChunkSurvey
 
     public ReadOnlySpan<Survivor> Survivors => CollectionsMarshal.AsSpan(_survivors);
 
-    /// <summary>Of whole records, from the start of the chunk.</summary>
+    /// <summary>The total size of the complete records at the start of the chunk.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>What follows them is no record.</summary>
+    /// <summary>Whether the scan stopped at an invalid record.</summary>
     public bool IsDamaged { get; private set; }
 
-    /// <param name="source">A full segment.</param>
-    /// <param name="position">Where the chunk begins.</param>
-    /// <param name="chunk">Its last record may be cut off.</param>
-    /// <param name="unverifiedLog">The log's id when the chunk comes from the disk and was not verified; null otherwise.</param>
+    /// <param name="source">A sealed segment.</param>
+    /// <param name="position">The chunk's offset in the segment.</param>
+    /// <param name="chunk">The bytes to scan. The last record may be incomplete.</param>
+    /// <param name="unverifiedLog">
+    /// The log's ID if the chunk was read from disk and its checksums must be verified, and otherwise null.
+    /// </param>
     public void Run(Segment source, int position, ReadOnlySpan<byte> chunk, ulong? unverifiedLog)
     {
         _survivors.Clear();

@@ -7,45 +7,54 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Maintenance;
 
-/// <summary>How eagerly segments are copied to the tail.</summary>
+/// <summary>How aggressively segments are compacted.</summary>
 internal enum CompactionPace
 {
     /// <summary>
-    /// While writes go on: only when all full segments together live less than the settings ask for, and then the deadest. What waits
-    /// dies further, so that far less is copied for the same bound on space: with keys that are overwritten at random, a fifth of a
-    /// segment instead of half.
+    /// Used under write load. Compacts the segment with the least live data, and only if the overall live ratio of the
+    /// sealed segments is below the configured ratio. Segments accumulate more garbage while they wait, so the same
+    /// space bound needs far less copying: a fifth of a segment instead of half, if keys are overwritten at random.
     /// </summary>
     Lazy,
 
-    /// <summary>While nobody writes, or memory is short: every segment that lives less than that.</summary>
+    /// <summary>
+    /// Used when idle or low on memory. Compacts every segment that is below the configured live ratio.
+    /// </summary>
     Eager,
 
-    /// <summary>Space is short: without regard to the rate.</summary>
+    /// <summary>Used when space is low. Ignores the rate limit.</summary>
     Urgent,
 }
 
 /// <summary>
-/// Frees segments that are mostly dead: copies what lives to the tail in bounded steps, and removes the file once the log is
-/// durable past the copies, and past every record that made the others dead. A source is walked through in chunks outside the lock (<see cref="ChunkSurvey"/>), and one
-/// that is not in memory is read there. A damaged source is left to the <see cref="Salvager"/> until nothing in it lives.
+/// Reclaims segments that are mostly dead. It copies the live records to the tail in bounded steps, and removes the
+/// file once the copies and all records that superseded the dead ones are durable. The source segment is read and
+/// scanned in chunks outside the lock (<see cref="ChunkSurvey"/>). A damaged segment is left to the
+/// <see cref="Salvager"/> until it has no live records.
+/// Control records (Forget and Drop) cancel the earlier records of a key or partition, so they must be kept as long as
+/// an older segment exists.
 /// </summary>
 internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows edited)
 {
-    /// <summary>Forget and drop records may take this part of the log.</summary>
+    /// <summary>Control records may take up to 1/8 of the log.</summary>
     private const int ControlShareOneIn = 8;
 
-    /// <summary>A segment that ends before this part of its size is small.</summary>
+    /// <summary>A segment is small if it uses at most 1/4 of the segment size.</summary>
     public const int SmallOneIn = 4;
 
     private const int SmallSegmentsMax = 8;
 
-    /// <summary>With this part of the live share that the settings ask for, compaction is far behind.</summary>
+    /// <summary>Compaction is far behind if the live ratio drops to this fraction of the configured ratio.</summary>
     private const double FarBehindShare = 0.75;
 
-    /// <summary>Time not used for compaction that may be made up for: the host asks for steps every few milliseconds only.</summary>
+    /// <summary>
+    /// The unused time that the rate limiter carries over, as steps are only run every few milliseconds.
+    /// </summary>
     private const long CatchUpMicros = 50_000;
 
-    /// <summary>Records whose buckets are brought near together. Each is a miss otherwise, one after the other.</summary>
+    /// <summary>
+    /// The number of records whose directory buckets are prefetched together, to overlap cache misses.
+    /// </summary>
     private const int GroupRecords = 16;
 
     private readonly List<Segment> _replaced = [];
@@ -61,10 +70,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     public long BytesTotal { get; private set; }
 
-    /// <summary>Segments in memory are left to the hand, which is about to pass them: to copy one would take its memory twice.</summary>
+    /// <summary>
+    /// Whether to skip segments that are in memory. The eviction sweep is about to process them, and copying one would
+    /// temporarily double its memory.
+    /// </summary>
     public bool LeavesResident { get; set; }
 
-    /// <summary>A sync now would allow the removal of a replaced segment.</summary>
+    /// <summary>Whether a sync now would allow a compacted segment to be removed.</summary>
     public bool WaitsForSync
     {
         get
@@ -80,7 +92,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
-    /// <summary>The removal of a segment whose copies are durable.</summary>
+    /// <summary>Returns a task that removes a compacted segment whose copies are durable, if there is one.</summary>
     public MaintenanceTask? NextRemoval()
     {
         foreach (Segment segment in _replaced)
@@ -93,8 +105,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return null;
     }
 
-    /// <summary>A segment of which nothing lives: there is nothing to copy. What is overwritten in the order in which it was written dies so.</summary>
-    /// <param name="isOldestMoot">Whether to ask if only forget and drop records keep the oldest segment: they cover nothing outside it.</param>
+    /// <summary>
+    /// Returns a task that retires a segment without live records, which needs no copying. Such segments are common
+    /// when keys are overwritten in the order in which they were written.
+    /// </summary>
+    /// <param name="isOldestMoot">
+    /// Whether to ignore the control records in the oldest segment, which cannot affect any other segment.
+    /// </param>
     public MaintenanceTask? NextDead(bool isOldestMoot)
     {
         foreach (Segment segment in segments.Ordered)
@@ -105,7 +122,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return null;
     }
 
-    /// <summary>The next step of copying, at most at the configured rate unless space is short.</summary>
+    /// <summary>Returns the next copy step, subject to the rate limit unless space is low.</summary>
     public MaintenanceTask? Next(Instant now, CompactionPace pace)
     {
         if (_source is { IsDamaged: true } damaged && !IsDeadForSure(damaged))
@@ -121,10 +138,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return new CopyTask(this, _source!);
     }
 
-    /// <summary>The configured rate allows a step.</summary>
+    /// <summary>Whether the rate limit allows another step.</summary>
     public bool IsDue(Instant now) => now.MonotonicMicros >= _notBefore.MonotonicMicros;
 
-    /// <summary>So many bytes were looked through.</summary>
+    /// <summary>Charges scanned bytes to the rate limit.</summary>
     public void Charge(int bytes, Instant now)
     {
         BytesTotal += bytes;
@@ -132,7 +149,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         _notBefore = now with { MonotonicMicros = Math.Max(_notBefore.MonotonicMicros, now.MonotonicMicros - CatchUpMicros) + costMicros };
     }
 
-    /// <summary>Copies a record that is needed. False: no room now.</summary>
+    /// <summary>Copies a record if it is still needed. Returns false if the log has no room now.</summary>
     public bool TryKeep(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash) => header.Kind switch
     {
         RecordKind.Put => mover.Move(source, offset, record, header, hash, AppendUse.Compaction) != MoveOutcome.NoRoom,
@@ -140,7 +157,11 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         _ => true,
     };
 
-    /// <summary>All that lives in the segment was copied. It goes, unless a row of it was edited meanwhile: then recovery builds on what lies there, and it goes when that is over (<see cref="NextDead"/>).</summary>
+    /// <summary>
+    /// Schedules the removal of a segment whose live records have all been copied. If one of its records has since
+    /// become the base of an edit (a logged diff), recovery still needs the segment, and <see cref="NextDead"/> retires
+    /// it later.
+    /// </summary>
     public void Replace(Segment source)
     {
         _source = null;
@@ -154,7 +175,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     public static bool IsDeadForSure(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
 
-    /// <summary>The segment is being evicted: stop copying from it.</summary>
+    /// <summary>Stops copying from a segment that is being retired.</summary>
     public void Abandon(Segment segment)
     {
         if (_source == segment)
@@ -164,7 +185,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private bool IsNeedless(Segment segment, bool isOldestMoot) => IsDeadForSure(segment) || (IsMemoryOnly && segment.Passed == segment.End)
         || (isOldestMoot && segment == segments.Ordered[0] && !segment.HasLive && !segment.IsDamaged);
 
-    /// <summary>Of how much of its bytes a segment may live and still be copied now.</summary>
+    /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
     private double LiveRatioMax(CompactionPace pace)
     {
         if (supply.IsDiskFull || (IsMemoryOnly && pace == CompactionPace.Urgent))
@@ -174,10 +195,12 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return LiveRatio() <= options.CompactionLiveRatioMax ? options.CompactionLiveRatioWhenFullMax : 0;
     }
 
-    /// <summary>Writes leave more behind than the rate allows to clear away: then it does not count.</summary>
+    /// <summary>
+    /// Whether writes create garbage faster than the rate limit can remove it. The limit is then ignored.
+    /// </summary>
     private bool IsFarBehind() => LiveRatio() <= options.CompactionLiveRatioMax * FarBehindShare;
 
-    /// <summary>How much of all full segments lives.</summary>
+    /// <summary>Returns the fraction of live bytes in the sealed segments that can be compacted.</summary>
     private double LiveRatio()
     {
         long live = 0, bytes = 0;
@@ -191,7 +214,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return bytes == 0 ? 1 : live / (double)bytes;
     }
 
-    /// <summary>What to free a segment would give: without files, what was passed is free already.</summary>
+    /// <summary>
+    /// Returns the space that removing a segment would free. Without files, its swept part is already free.
+    /// </summary>
     private int HeldBy(Segment segment) => Math.Max(1, IsMemoryOnly ? segment.End - segment.Passed : segment.End);
 
     private bool TryChoose(double liveRatioMax)
@@ -202,9 +227,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     }
 
     /// <summary>
-    /// The oldest segment, when forget and drop records take too much space. They outlive every older segment, so a segment that
-    /// never dies would keep all of them for ever: moving it to the tail makes those that are older than the next one droppable. Those behind a
-    /// damaged segment, which stays, are needed as long as it does: to move others for their sake would never end.
+    /// Returns the oldest segment if control records take too much space. They must outlive every older segment, so one
+    /// long-lived segment would retain them forever. Moving it to the tail lets those that predate the next segment be
+    /// dropped. Control records after a damaged segment are not counted, because they are needed as long as that
+    /// segment remains, and compacting for their sake would never end.
     /// </summary>
     private Segment? Oldest()
     {
@@ -226,7 +252,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return null;
     }
 
-    /// <summary>The active segment of a store without files may hold most of what there is, and be as dead as any other.</summary>
+    /// <summary>
+    /// Seals and selects the active segment of a store without files, because it may hold most of the data and as much
+    /// garbage as any other segment.
+    /// </summary>
     private bool TryChooseActive()
     {
         if (!IsMemoryOnly || log.Active is not { } active || HeldBy(active) < options.MaintenanceStepBytes
@@ -245,7 +274,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         {
             double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)HeldBy(segment);
             isOldest = false;
-            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax) || ratio >= bestRatio || (LeavesResident && segment.IsResident))
+            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax)
+                || ratio >= bestRatio || (LeavesResident && segment.IsResident))
                 continue;
             best = segment;
             bestRatio = ratio;
@@ -253,7 +283,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return best;
     }
 
-    /// <summary>The smallest segment, when starts have left many short ones.</summary>
+    /// <summary>Returns the smallest segment if restarts have left many small ones.</summary>
     private Segment? Smallest()
     {
         Segment? smallest = null;
@@ -269,7 +299,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return small > SmallSegmentsMax ? smallest : null;
     }
 
-    /// <summary>Copying it frees nothing, so it waits while the disk is full.</summary>
+    /// <summary>
+    /// Returns a segment that must be rewritten, for example with a new encryption key. That frees no space, so it
+    /// waits while the disk is full.
+    /// </summary>
     private Segment? FirstOutdated()
     {
         foreach (Segment segment in Outdated.Left)
@@ -283,7 +316,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private bool IsCandidate(Segment segment) => segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && !edited.Needs(segment)
         && (!supply.IsDiskFull || segment.LiveBytes + segment.ControlBytes < log.RoomBytes);
 
-    /// <summary>Reads the chunk at the position when the source is not in memory; gives its bytes, or none when it cannot be read.</summary>
+    /// <summary>Reads the next chunk of the source from disk. Returns its length, or 0 if the read fails.</summary>
     private int ReadChunk(Segment source)
     {
         int length = Math.Min(options.MaintenanceStepBytes, source.End - _position);
@@ -305,7 +338,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return source.File!.Read(_position, _chunk.AsSpan(0, length)) == DiskOutcome.Done;
     }
 
-    /// <summary>Copies what the survey found and is still needed; the chunk begins at the position.</summary>
+    /// <summary>Copies the records that the scan found in the current chunk, if they are still needed.</summary>
     private void Copy(Segment source, ReadOnlySpan<byte> chunk, Instant now)
     {
         ReadOnlySpan<Survivor> survivors = _survey.Survivors;
@@ -365,7 +398,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             supply.AddSpare(spareNumber);
     }
 
-    /// <summary>Gives back the memory of what was copied so far, without waiting for the rest of the segment. So compaction needs little free memory.</summary>
+    /// <summary>
+    /// In a store without files, releases the part of the source that has been copied, so that compaction needs little
+    /// free memory. Returns the end of the released range.
+    /// </summary>
     private int GiveBack(Segment source)
     {
         if (!IsMemoryOnly)
@@ -420,7 +456,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     {
         public override void Run(IDisk disk)
         {
-            // Nothing of the segment is needed any more.
+            // There is no I/O, because the segment has nothing to copy.
         }
 
         internal override void End(Instant now)
@@ -432,13 +468,14 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     }
 
     /// <summary>
-    /// The removal of a segment without a file. It waits for its turn like that of a file, behind the directories of dropped partitions, which may still name its place.
+    /// Removes a segment that has no file. Like the removal of a file, it runs only after the key directories of
+    /// dropped partitions have been drained, because they may still point into the segment.
     /// </summary>
     private sealed class ForgetTask(Compactor compactor, Segment segment) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
-            // There is only its place to be given back.
+            // There is no I/O. End frees the segment's slot.
         }
 
         internal override void End(Instant now) => compactor.Removed(segment, spareNumber: 0);

@@ -7,8 +7,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Takes the oldest sealed segment of a store with files out of memory. Records read since it came in are copied to the tail first, up to a share of
-/// the segment, so what is hot stays in memory; all of them stay on disk.
+/// Drops the oldest sealed segment from memory in a store with files. Records that were read while it was resident are
+/// first copied to the tail, up to a fraction of the segment size, so that hot records stay in memory. All records
+/// remain on disk.
 /// </summary>
 internal sealed class Evictor(StorageOptions options, SegmentTable segments, RecordMover mover)
 {
@@ -64,7 +65,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
             return;
         SegmentsTotal++;
         _victim = null;
-        Check.That(victim.File != null); // What lives in it is there.
+        Check.That(victim.File != null); // The live records must remain readable from disk.
         segments.ReleaseMemory(victim);
     }
 
@@ -83,7 +84,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         public override void Run(IDisk disk)
         {
-            // Memory is read and let go under the lock only.
+            // The segment's memory is only read and released under the lock, in End.
         }
 
         internal override void End(Instant now) => evictor.Step();

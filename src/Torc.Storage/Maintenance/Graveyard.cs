@@ -8,8 +8,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// The directories of dropped partitions. Dropping is one step; lowering the live totals of the segments that hold the dropped
-/// records is done here, some entries at a time. No segment is removed meanwhile, so every address still means what it did.
+/// Drains the key directories of dropped partitions. A drop takes effect immediately, and this class then subtracts the
+/// dropped records from their segments' live totals, a batch at a time. No segment is removed until it has finished, so
+/// the addresses in those directories stay valid.
 /// </summary>
 internal sealed class Graveyard(SegmentTable segments) : IDisposable
 {
@@ -42,7 +43,7 @@ internal sealed class Graveyard(SegmentTable segments) : IDisposable
     {
         public override void Run(IDisk disk)
         {
-            // Directory entries are read under the lock only.
+            // Directory entries are only read under the lock, in End.
         }
 
         internal override void End(Instant now) => graveyard.Drain();

@@ -6,8 +6,8 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Writes the hint file of a sealed segment, from its memory or its file. Without one the next start reads the whole
-/// segment, so a failure here (a full disk) is not worth more than trying again after the next start.
+/// Writes the hint file (the on-disk index) of a sealed segment, from its memory or its file. A missing hint file only
+/// makes recovery read the entire segment, so a failure such as a full disk is not retried until the next restart.
 /// </summary>
 internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 {

@@ -4,9 +4,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// How much memory of segments that were let go is given back to the system: what nobody wanted during a whole period. Pages
-/// that went back cost far more to get again (the kernel clears them) than to keep for a while, and what a burst of writes took
-/// the next one will take again.
+/// Returns free segment memory to the OS once it has been unused for a full period. Keeping pages for a while is much
+/// cheaper than getting them back, because the kernel has to zero them, and the next burst of writes is likely to need
+/// as much memory as the last.
 /// </summary>
 internal sealed class IdleMemory(SegmentTable segments)
 {
@@ -16,7 +16,9 @@ internal sealed class IdleMemory(SegmentTable segments)
     private int _leastIdle;
     private int _unwanted;
 
-    /// <summary>Call it often: it sees the least that was idle between two calls only by being called in between.</summary>
+    /// <summary>
+    /// Samples the number of idle memory slots. Call it often, so that it sees the period's true minimum.
+    /// </summary>
     public void Observe(Instant now)
     {
         _leastIdle = Math.Min(_leastIdle, segments.IdleMemorySlots);
@@ -27,10 +29,10 @@ internal sealed class IdleMemory(SegmentTable segments)
         _periodBegan = now;
     }
 
-    /// <summary>A burst is over: none of it is wanted.</summary>
+    /// <summary>Marks all idle memory for release, because a burst of writes has ended.</summary>
     public void GiveUpAll() => _unwanted = segments.IdleMemorySlots;
 
-    /// <summary>The memory of one segment to give back, or null.</summary>
+    /// <summary>Returns a task that releases one segment's worth of memory, or null if none is due.</summary>
     public DiscardTask? Next()
     {
         if (_unwanted == 0)

@@ -6,13 +6,17 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Maintenance;
 
-/// <summary>Reads a sealed segment into memory and verifies every record of it: warms up after a start.</summary>
+/// <summary>
+/// Reads a sealed segment into memory and verifies its records, to warm up the store after a restart.
+/// </summary>
 internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong logId, Segment segment, int memorySlot) : MaintenanceTask
 {
     private bool _isIntact;
     private long _unreadBytes;
 
-    /// <summary>Its memory counts from now on.</summary>
+    /// <summary>
+    /// Charges the segment's memory to the store's limit before the load starts, and returns this task.
+    /// </summary>
     public LoadTask Counted()
     {
         segments.NoteLoading(segment.End);

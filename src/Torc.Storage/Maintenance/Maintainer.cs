@@ -8,29 +8,32 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Chooses the next step of background work, most urgent first: what frees disk or memory, then what the log waits for, then
-/// what makes the next start fast, then what saves space.
+/// Chooses the store's next background task, in order of urgency: freeing disk space or memory, preparing segments for
+/// the log, writing hint files (segment indexes) that speed up recovery, and compaction.
 /// </summary>
 internal sealed class Maintainer : IDisposable
 {
     private const long DiskFullRetryMs = 1_000;
     private const long IdleAfterMs = 1_000;
 
-    /// <summary>A segment that lived so long is likely to live on.</summary>
+    /// <summary>The age at which a sealed segment gets a hint file, because it is then likely to survive.</summary>
     private const long RestMs = 10_000;
 
-    /// <summary>One that is half dead is likely to be copied before.</summary>
+    /// <summary>The longer delay for a segment with much garbage, which will probably be compacted first.</summary>
     private const long HalfDeadRestMs = 60_000;
 
-    /// <summary>Memory slots beyond the budget: the next segment, and one in transit.</summary>
+    /// <summary>
+    /// The memory slots allowed beyond the budget: one for the next segment, and one for a segment that is entering or
+    /// leaving memory.
+    /// </summary>
     public const int MemorySlotsExtra = 2;
 
     public const int MemorySlotsMin = 4;
 
-    /// <summary>More than any limit needs: what is in memory is bounded by that.</summary>
+    /// <summary>A slot count that is never reached, because the memory limit applies first.</summary>
     public const int MemorySlotsMax = 1 << 20;
 
-    /// <summary>Under a limit of bytes a segment is read into memory when this part of the limit, one in so many, stays free.</summary>
+    /// <summary>Under an explicit memory limit, a segment is loaded only if 1/16 of the limit remains free.</summary>
     private const int FreeOneIn = 16;
 
     private readonly StorageOptions _options;
@@ -55,7 +58,8 @@ internal sealed class Maintainer : IDisposable
     private long _appendedOffset, _putBytes;
 
     public Maintainer(
-        StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
+        StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget,
+        RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
     {
         _edited = edited;
         _settler = new RowSettler(options, edited, supply, mover, log);
@@ -75,13 +79,18 @@ internal sealed class Maintainer : IDisposable
         _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory, limit);
     }
 
-    /// <summary>Whether memory is short enough that it pays to remember which records are read: those stay in memory when others have to be read from disk.</summary>
+    /// <summary>
+    /// Whether memory is low enough to make tracking reads worthwhile. Records that were read stay in memory when their
+    /// segment is evicted.
+    /// </summary>
     public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsGiven;
 
-    /// <summary>The segment whose memory the task under way reads, outside the lock.</summary>
+    /// <summary>The segment whose memory the running task reads outside the lock, if any.</summary>
     public Segment? BeingRead => _underWay?.Reads;
 
-    /// <summary>The task under way gives pages back in the middle of a segment: nobody else may walk through one.</summary>
+    /// <summary>
+    /// Whether the running task is releasing pages within a segment, so no other code may scan segments.
+    /// </summary>
     public bool IsDiscarding => _underWay is UnreadMemory.VoidTask;
 
     public bool IsPopulationDue => _underWay == null && _log.Active is { } active && PopulateTask.IsDue(_segments, active);
@@ -99,7 +108,7 @@ internal sealed class Maintainer : IDisposable
         }
     }
 
-    /// <summary>Others hold what damage has taken here: see <see cref="Salvager"/>.</summary>
+    /// <summary>Whether other replicas have the data lost to corruption here. See <see cref="Salvager"/>.</summary>
     public bool MaySalvage
     {
         get => _salvager.IsAllowed;
@@ -113,7 +122,7 @@ internal sealed class Maintainer : IDisposable
     public static int MemorySlots(StorageOptions options) =>
         (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, MemorySlotsMax - MemorySlotsExtra);
 
-    /// <summary>Takes the directory of a dropped partition, to lower the live totals of its segments bit by bit.</summary>
+    /// <summary>Takes ownership of a dropped partition, to update its segments' live totals incrementally.</summary>
     public void Discard(PartitionState partition) => _graveyard.Add(partition);
 
     public MaintenanceTask? Begin(Instant now)
@@ -122,7 +131,8 @@ internal sealed class Maintainer : IDisposable
             return null;
         NoteIdleness(now);
         _idleMemory.Observe(now);
-        _compactor.LeavesResident = !IsMemoryOnly && _limit.IsGiven && !_supply.IsDiskFull && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeOneIn);
+        _compactor.LeavesResident = !IsMemoryOnly && _limit.IsGiven && !_supply.IsDiskFull
+            && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeOneIn);
         return _underWay = Choose(now);
     }
 
@@ -210,7 +220,10 @@ internal sealed class Maintainer : IDisposable
     private PopulateTask? Population() =>
         _log.Active is { } active && PopulateTask.IsDue(_segments, active) ? new PopulateTask(_segments, active) : null;
 
-    /// <summary>What a store without files does when something did not fit: it frees what is dead. When nothing is, it is full.</summary>
+    /// <summary>
+    /// Compacts urgently when a write did not fit into a store without files. If there is nothing to compact, the store
+    /// is marked as full.
+    /// </summary>
     private MaintenanceTask? Relief(Instant now)
     {
         _budget?.Observe();
@@ -221,7 +234,10 @@ internal sealed class Maintainer : IDisposable
         return task;
     }
 
-    /// <summary>Without files, memory that was let go is kept for the next segment only as far as the limit allows. Under a limit of the host none is.</summary>
+    /// <summary>
+    /// Returns idle segment memory to the OS. A store without files keeps it for reuse as far as its limit allows, but
+    /// none is kept under an explicit limit from the host.
+    /// </summary>
     private DiscardTask? Discard() =>
         _segments.IdleMemorySlots > 0 && (_limit.IsGiven || _budget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
         && _segments.TryRentIdleMemory(out int memorySlot) ? new DiscardTask(_segments, memorySlot) : null;
@@ -243,16 +259,19 @@ internal sealed class Maintainer : IDisposable
         if ((!IsMemoryOnly && !_limit.IsGiven && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
             return null;
         long newest = _segments.Ordered.Count == 0 ? 0 : _segments.Ordered[^1].Sequence;
-        long sequence = Math.Max(newest + 1, _log.Run); // The run's number is above every name that a file ever had.
+        long sequence = Math.Max(newest + 1, _log.Run); // Run is above the number of every earlier segment file.
         return new PrepareTask(_options, _segments, _supply, _log, sequence, memorySlot);
     }
 
-    /// <summary>While writes go on, a segment that was filled only just may be dead or copied soon: its hint would be for nothing.</summary>
+    /// <summary>
+    /// Returns a task that writes a hint file. Under write load it waits, because a newly sealed segment may soon be
+    /// dead or compacted, and its hint file would be wasted.
+    /// </summary>
     private HintTask? Hint(Instant now)
     {
         if (IsMemoryOnly)
             return null;
-        // Eviction soon empties every segment, and its writers wait for the tasks that a hint would delay.
+        // An evicting store soon empties every segment, and a hint file would delay tasks that its writers wait for.
         bool isEager = _limit.Evicts ? IsIdle(now) : Pace(now) != CompactionPace.Lazy;
         foreach (Segment segment in _segments.Ordered)
         {

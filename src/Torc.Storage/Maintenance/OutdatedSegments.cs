@@ -3,14 +3,15 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// The segments that are to be compacted however much of them lives, because the disk asks for it (<see cref="Disk.IDiskFile.IsOutdated"/>).
-/// All of them are there when the store opens, so a store without any never looks again.
+/// The segments that must be compacted regardless of their live ratio, for example because they use an old encryption
+/// key (<see cref="Disk.IDiskFile.IsOutdated"/>). New segments are never outdated, so the list is built only once, when
+/// the store opens.
 /// </summary>
 internal sealed class OutdatedSegments(SegmentTable segments)
 {
     private readonly List<Segment> _left = [.. segments.Ordered.Where(static segment => segment.File is { IsOutdated: true })];
 
-    /// <summary>Those that are not copied yet, oldest first.</summary>
+    /// <summary>The outdated segments that have not been compacted yet, oldest first.</summary>
     public List<Segment> Left
     {
         get
@@ -21,6 +22,6 @@ internal sealed class OutdatedSegments(SegmentTable segments)
         }
     }
 
-    /// <summary>The sequence of the newest one; 0 when none is left.</summary>
+    /// <summary>The sequence number of the newest remaining segment, or 0 if there is none.</summary>
     public long Newest => Left is [.., Segment newest] ? newest.Sequence : 0;
 }

@@ -8,14 +8,16 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Empties damaged segments, so that they can be deleted. It walks a segment's file, also beyond the damage, and copies
-/// the live records that are readable to the tail, in steps that bound both time and memory. Otherwise the segment, and
-/// every forget and drop record after it, would stay for as long as any of its records is live, and each start would
-/// meet the damage again.
+/// Empties damaged segments so that they can be deleted. It scans a segment's file, continuing past the damage, and
+/// copies the readable live records to the tail, in steps of bounded time and memory. Otherwise the segment and every
+/// later control record (which logs the removal of a key or partition) would remain as long as any of its records is
+/// live, and every restart would encounter the damage again.
 /// </summary>
 /// <remarks>
-/// What lives and cannot be read keeps its segment until it is replaced, or until the next start, which finds a directory without it: the hint file is removed, so that this start reads the segment itself and tells of the
-/// damage. So does a forget or drop record that cannot be read: what it covered may come back at that start, to copies that do not count then.
+/// An unreadable live record pins its segment until the key is overwritten or the node restarts. The segment's hint
+/// file (its index) is deleted, so that the next recovery scans the segment, omits the record and reports the damage.
+/// An unreadable control record pins the segment too. The keys that it removed may reappear after the restart, but the
+/// replica is then not considered in sync.
 /// </remarks>
 internal sealed class Salvager(StorageOptions options, SegmentTable segments, LogTail log, Compactor compactor, EditedRows edited) : IDisposable
 {
@@ -25,10 +27,13 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private int _controlsCarried;
     private bool _hasBad, _isAtEnd;
 
-    /// <summary>Others hold what is lost here. Of an only copy the damaged file is kept, for people to look at.</summary>
+    /// <summary>
+    /// Whether other replicas have the data that was lost here. On the only replica, the damaged file is kept for an
+    /// operator to inspect.
+    /// </summary>
     public bool IsAllowed { get; set; }
 
-    /// <summary>The next step, at the pace of compaction.</summary>
+    /// <summary>Returns the next step, subject to the compaction rate limit.</summary>
     public MaintenanceTask? Next(Instant now)
     {
         if (!IsAllowed || _source is { IsReplaced: true })
@@ -47,7 +52,8 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     {
         foreach (Segment segment in segments.Ordered)
         {
-            if (segment.IsDamaged && !segment.IsSalvaged && segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && segment.File != null && !edited.Needs(segment))
+            if (segment.IsDamaged && !segment.IsSalvaged && segment.IsSealed && !segment.IsReplaced
+                && segment.WrittenEnd == segment.End && segment.File != null && !edited.Needs(segment))
                 return segment;
         }
         return null;
@@ -56,7 +62,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private void Read(IDisk disk, Segment source)
     {
         if (_intact.Count > 0)
-            return; // the log had no room for them in the last step
+            return; // the log had no room for the records of the previous step
         _walker ??= new FileWalker(source.File!, source.End, log.LogId, source.Sequence);
         for (int start = _walker.End; !_isAtEnd && _walker.End - start < options.MaintenanceStepBytes;)
         {

@@ -5,7 +5,9 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Maintenance;
 
-/// <summary>Makes the next segment: memory with its first pages taken, and a file with its header synced.</summary>
+/// <summary>
+/// Prepares the next segment: prefaults its first memory pages, and creates its file with a synced header.
+/// </summary>
 internal sealed class PrepareTask : MaintenanceTask
 {
     private readonly SegmentTable _segments;
@@ -62,8 +64,8 @@ internal sealed class PrepareTask : MaintenanceTask
 }
 
 /// <summary>
-/// Takes the pages of the active segment a step ahead of the log's end: so that no append waits for the kernel to clear a
-/// huge page, and a node that writes little holds little memory.
+/// Prefaults the pages of the active segment one step ahead of the log's tail. No append then waits for the kernel to
+/// zero a huge page, and a node that writes little still uses little memory.
 /// </summary>
 internal sealed class PopulateTask(SegmentTable segments, Segment segment) : MaintenanceTask
 {
@@ -78,11 +80,14 @@ internal sealed class PopulateTask(SegmentTable segments, Segment segment) : Mai
 
     internal override void End(Instant now) => segment.PopulatedEnd = _to;
 
-    /// <summary>Appends may have run ahead, and what they wrote may have been given back since.</summary>
+    /// <summary>
+    /// Returns the offset to start at. If appends have overtaken prefaulting, it skips their pages, which may already
+    /// have been released again.
+    /// </summary>
     private static int FromOf(SegmentTable segments, Segment segment) => Math.Max(segment.PopulatedEnd, segment.End & -segments.PopulatedBytes);
 }
 
-/// <summary>Gives the memory of a segment that was let go back to the system.</summary>
+/// <summary>Returns the pages of an unused segment memory slot to the OS.</summary>
 internal sealed class DiscardTask(SegmentTable segments, int memorySlot) : MaintenanceTask
 {
     public override void Run(IDisk disk) => segments.DiscardMemory(memorySlot);
@@ -90,7 +95,10 @@ internal sealed class DiscardTask(SegmentTable segments, int memorySlot) : Maint
     internal override void End(Instant now) => segments.ReturnEmptyMemory(memorySlot);
 }
 
-/// <summary>Segments were missing at the start, and what follows from that is on disk: the roster names them no more.</summary>
+/// <summary>
+/// Rewrites the manifest (the list of segments) without the segments that recovery found missing. It runs after the
+/// node has durably recorded the data loss.
+/// </summary>
 internal sealed class ManifestTask(SegmentTable segments, SegmentSupply supply, ulong logId) : MaintenanceTask
 {
     private readonly long[] _roster = [.. segments.Ordered.Select(static segment => segment.Sequence)];
@@ -107,7 +115,7 @@ internal sealed class ManifestTask(SegmentTable segments, SegmentSupply supply, 
     }
 }
 
-/// <summary>Makes one spare file.</summary>
+/// <summary>Creates a spare file, which is preallocated to become a segment later.</summary>
 internal sealed class SpareTask(StorageOptions options, SegmentSupply supply) : MaintenanceTask
 {
     private readonly long _number = supply.NewSpareNumber();

@@ -8,14 +8,18 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Takes memory back from segments that recovery needs and nobody else. A full segment whose live records are seldom read, or that has none, gives its memory to the next one. In others, while nobody writes, whole blocks of records that
-/// are not read there go back to the system (<see cref="UnreadRecords"/>).
+/// Reclaims the memory of log data that only recovery needs. A sealed segment whose live records are rarely read, or
+/// that has none, releases its memory for reuse. In other segments, while the store is idle, entire blocks of records
+/// that are never read from memory are returned to the OS, which leaves holes (<see cref="UnreadRecords"/>).
 /// </summary>
 internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle, MemoryLimit limit)
 {
     private const int BlocksMin = 16;
 
-    /// <summary>Huge pages where segments have many: smaller parts of one would be filled up again by the system.</summary>
+    /// <summary>
+    /// The granularity of holes. It is a huge page if segments are large enough, because the kernel would fill a partly
+    /// released huge page again.
+    /// </summary>
     private readonly int _blockBytes = Math.Max(Environment.SystemPageSize, (int)Math.Min(NativeArena.HugePageBytes, segments.SegmentBytes / BlocksMin));
 
     public MaintenanceTask? Next(bool isIdle)
@@ -24,7 +28,10 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
         {
             if (!segment.IsResident || segment.IsReplaced)
                 continue;
-            if (segment.IsSealed && (!segment.HasLive || segment.Passed == segment.End || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
+            if (segment.IsSealed
+                && (!segment.HasLive || segment.Passed == segment.End
+                    || segment is { IsSeldomRead: true, IsHintTried: true })
+                && segment.WrittenEnd == segment.End)
                 return new LockedTask(() => Release(segment, isIdle));
             if (isIdle && !limit.IsGiven && segment.Passed == 0 && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
                 return new VoidTask(segments, segment, unread, _blockBytes);
@@ -32,9 +39,14 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
         return null;
     }
 
-    /// <summary>Nothing is appended any more. Only a sealed segment can leave memory, so the active one is ended if it is seldom read; but no small one, which compaction would copy again.</summary>
+    /// <summary>
+    /// Called when appends have stopped. Seals the active segment if it is rarely read, because only a sealed segment
+    /// can leave memory. A small segment is left open, because compaction would just copy it again.
+    /// </summary>
     public MaintenanceTask? NextAtRest() =>
-        log.Active is { IsSeldomRead: true } active && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallOneIn && supply is { Next: not null, IsDiskFull: false }
+        log.Active is { IsSeldomRead: true } active
+            && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallOneIn
+            && supply is { Next: not null, IsDiskFull: false }
             ? new LockedTask(() => EndEarly(active))
             : null;
 
@@ -45,7 +57,9 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
             idle.GiveUpAll();
     }
 
-    /// <summary>The next segment may have all pages of a former one.</summary>
+    /// <summary>
+    /// Seals the active segment, after releasing any pages that the next one inherited from a reused slot.
+    /// </summary>
     private void EndEarly(Segment active)
     {
         if (log.Active != active || supply.Next is not { } next)
@@ -60,13 +74,16 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     {
         public override void Run(IDisk disk)
         {
-            // Memory is let go under the lock only.
+            // Memory is only released under the lock, in End.
         }
 
         internal override void End(Instant now) => work();
     }
 
-    /// <summary>What is written does not change, and what died stays dead: so the segment is walked through outside the lock.</summary>
+    /// <summary>
+    /// Releases the unneeded blocks of a segment. It can scan outside the lock, because written records do not change
+    /// and dead records stay dead.
+    /// </summary>
     internal sealed class VoidTask(SegmentTable segments, Segment segment, UnreadRecords unread, int blockBytes) : MaintenanceTask
     {
         private readonly List<(int From, int To)> _voids = [];

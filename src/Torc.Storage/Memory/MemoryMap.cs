@@ -4,9 +4,8 @@ using Torc.Base;
 namespace Torc.Storage.Memory;
 
 /// <summary>
-/// Anonymous memory straight from the operating system, aligned as asked. On Linux by mmap, with madvise so that it is
-/// backed by huge pages and can be populated ahead of use; elsewhere by the C allocator, where both are left to luck.
-/// Zero-filled everywhere.
+/// Allocates aligned, zero-filled anonymous memory. On Linux it uses mmap, with madvise to request huge pages and to
+/// prefault pages. Other systems use the C allocator, which guarantees neither.
 /// </summary>
 internal static unsafe partial class MemoryMap
 {
@@ -21,14 +20,14 @@ internal static unsafe partial class MemoryMap
     /// </summary>
     private static readonly bool IsLazy = AppContext.TryGetSwitch("Torc.Storage.LazyMemory", out bool isOn) && isOn;
 
-    /// <summary>The memory, or null when the system has none left.</summary>
+    /// <summary>Allocates memory. Returns null if the system is out of memory.</summary>
     public static byte* Map(long bytes, long alignmentBytes)
     {
         Check.That(bytes > 0 && long.IsPow2(alignmentBytes));
         if (!OperatingSystem.IsLinux())
             return MapElsewhere(bytes, alignmentBytes);
 
-        // Map more than asked, then give back what lies before and after the aligned part.
+        // Map more than requested, and then unmap the excess before and after the aligned range.
         nint wideBytes = checked((nint)(bytes + alignmentBytes));
         nint start = MapPages(0, wideBytes, ProtectRead | ProtectWrite, MapPrivate | MapAnonymous, -1, 0);
         if (start == MapFailed)
@@ -39,7 +38,7 @@ internal static unsafe partial class MemoryMap
             _ = UnmapPages(start, aligned - start);
         if (end < start + wideBytes)
             _ = UnmapPages(end, start + wideBytes - end);
-        // A hint: a kernel without huge pages refuses, and that is fine.
+        // This is only advice, so the error from a kernel without huge pages is ignored.
         _ = Advise(aligned, (nint)bytes, IsLazy ? AdviseNoHugePage : AdviseHugePage);
         return (byte*)aligned;
     }
@@ -52,7 +51,7 @@ internal static unsafe partial class MemoryMap
             NativeMemory.AlignedFree(start);
     }
 
-    /// <summary>Backs a page-aligned range with real pages now, so that nobody waits for a page fault later. Keeps its bytes.</summary>
+    /// <summary>Prefaults a page-aligned range without changing its contents, to avoid page faults later.</summary>
     public static void Populate(byte* start, long bytes)
     {
         if (IsLazy || (OperatingSystem.IsLinux() && Advise((nint)start, (nint)bytes, AdvisePopulateWrite) == 0))
@@ -61,7 +60,9 @@ internal static unsafe partial class MemoryMap
             Volatile.Write(ref start[offset], Volatile.Read(ref start[offset]));
     }
 
-    /// <summary>Gives the pages of a page-aligned range back; it stays mapped and reads as zero from now on.</summary>
+    /// <summary>
+    /// Returns the pages of a page-aligned range to the OS. The range stays mapped and reads as zeros.
+    /// </summary>
     public static void Discard(byte* start, long bytes)
     {
         if (OperatingSystem.IsLinux())

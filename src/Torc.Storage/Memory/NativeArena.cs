@@ -3,15 +3,16 @@ using Torc.Base;
 namespace Torc.Storage.Memory;
 
 /// <summary>
-/// Native memory in slots of one size, up to a named number of them: the log's resident segments, the key directory's
-/// chunks. Slots are mapped on first use, aligned to huge pages, and kept mapped for the next renter until
-/// <see cref="ReleaseFree"/>. Slot numbers are small and reused lowest first, so that they fit into addresses.
+/// A bounded pool of equally sized slots of native memory, used for the log's resident segments and for key
+/// directories. Slots are mapped on first use, aligned to huge pages, and kept mapped for reuse until
+/// <see cref="ReleaseFree"/>. The lowest slot numbers are reused first, so that they stay small enough to embed in
+/// addresses.
 /// <para>
-/// Single-threaded like its shard, except <see cref="Populate"/> and <see cref="Discard"/>, which touch the pages of one rented slot and
-/// nothing else, so that the kernel's work is done outside the shard's lock.
+/// The class is not thread-safe, except for <see cref="Populate"/> and <see cref="Discard"/>. They touch only the pages
+/// of one rented slot, so that the kernel's work can be done outside the shard's lock.
 /// </para>
-/// Why not the managed heap: gigabytes that never move and never die would only be walked and fragmented by the
-/// collector, and it gives neither alignment nor huge pages.
+/// The managed heap is not used because it offers neither alignment nor huge pages, and gigabytes of pinned, long-lived
+/// data would only burden the garbage collector and fragment the heap.
 /// </summary>
 public sealed unsafe class NativeArena : IDisposable
 {
@@ -19,11 +20,13 @@ public sealed unsafe class NativeArena : IDisposable
     public const long HugePageBytes = 2L << 20;
 
     private readonly SortedSet<int> _free = [];
-    private readonly SortedSet<int> _idle = []; // those of the free ones that still hold pages
+    private readonly SortedSet<int> _idle = []; // the free slots that still have physical pages
     private byte*[] _slots = new byte*[4];
     private int _slotsSeen; // every slot ever rented has a lower number
 
-    /// <param name="slotBytes">Bytes of one slot, a multiple of the page size; from <see cref="HugePageBytes"/> on, slots start on a huge page.</param>
+    /// <param name="slotBytes">
+    /// The slot size, a multiple of the page size. Slots of <see cref="HugePageBytes"/> or more start on a huge page.
+    /// </param>
     /// <param name="slotsMax">Slots that may be rented at the same time.</param>
     public NativeArena(long slotBytes, int slotsMax)
     {
@@ -38,15 +41,16 @@ public sealed unsafe class NativeArena : IDisposable
 
     public int SlotsInUse => _slotsSeen - _free.Count;
 
-    /// <summary>Bytes of address space held, in use or waiting for the next renter.</summary>
+    /// <summary>The size of the mapped address space, including free slots.</summary>
     public long MappedBytes { get; private set; }
 
-    /// <summary>Free slots whose last renter's pages wait for the next one.</summary>
+    /// <summary>The number of free slots that still have physical pages.</summary>
     public int SlotsIdle => _idle.Count;
 
     /// <summary>
-    /// Takes the lowest free slot, one that holds pages before one that does not. False: <see cref="SlotsMax"/> are in use, or the system has no memory left. The bytes are
-    /// zero on the first use of a slot's memory and whatever the last renter left afterwards.
+    /// Rents the lowest free slot, preferring slots that still have pages. Returns false if <see cref="SlotsMax"/>
+    /// slots are in use or the system is out of memory. New memory is zeroed, but a reused slot keeps its previous
+    /// contents.
     /// </summary>
     public bool TryRent(out int slot)
     {
@@ -76,7 +80,7 @@ public sealed unsafe class NativeArena : IDisposable
         return _idle.Remove(slot) && _free.Remove(slot);
     }
 
-    /// <summary>Gives a slot back; its memory stays mapped for the next renter.</summary>
+    /// <summary>Returns a slot to the pool. Its memory stays mapped for reuse.</summary>
     public void Return(int slot)
     {
         Check.That(IsRented(slot));
@@ -84,17 +88,19 @@ public sealed unsafe class NativeArena : IDisposable
         _idle.Add(slot);
     }
 
-    /// <summary>Gives back a slot whose pages were discarded.</summary>
+    /// <summary>Returns a slot whose pages were discarded to the pool.</summary>
     public void ReturnEmpty(int slot)
     {
         Check.That(IsRented(slot));
         _free.Add(slot);
     }
 
-    /// <summary>Gives the pages of a rented slot back to the system; they are zero when they are next used. May run on any thread, as <see cref="Populate"/>.</summary>
+    /// <summary>
+    /// Returns the pages of a rented slot to the OS, after which they read as zeros. Any thread may call it.
+    /// </summary>
     public void Discard(int slot) => MemoryMap.Discard(_slots[slot], SlotBytes);
 
-    /// <summary>The same for a part of it; offset and length are multiples of the page size.</summary>
+    /// <summary>Discards part of a slot. The offset and length must be multiples of the page size.</summary>
     public void DiscardPart(int slot, long offset, long bytes)
     {
         Check.That(offset >= 0 && bytes >= 0 && offset + bytes <= SlotBytes);
@@ -125,7 +131,7 @@ public sealed unsafe class NativeArena : IDisposable
         MemoryMap.Populate(_slots[slot] + offset, bytes);
     }
 
-    /// <summary>Gives the memory of slots that nobody rents back to the system.</summary>
+    /// <summary>Unmaps all free slots.</summary>
     public void ReleaseFree()
     {
         foreach (int slot in _free)

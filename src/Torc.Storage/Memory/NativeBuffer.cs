@@ -4,14 +4,14 @@ using Torc.Base;
 namespace Torc.Storage.Memory;
 
 /// <summary>
-/// One large piece of memory outside the managed heap, for the moment: it goes back to the system when it is disposed, which the
-/// collector's large object heap does late or never. Zero-filled.
+/// A zero-filled buffer outside the managed heap, for large temporary data. Disposing it frees the memory immediately,
+/// whereas the large object heap returns memory to the OS late or never.
 /// </summary>
 internal sealed unsafe class NativeBuffer : IDisposable
 {
     private byte* _start;
 
-    /// <summary>Throws <see cref="InsufficientMemoryException"/> when the system has none left.</summary>
+    /// <summary>Allocates the buffer, or throws <see cref="InsufficientMemoryException"/>.</summary>
     public NativeBuffer(long bytes)
     {
         Check.That(bytes >= 0);
@@ -24,7 +24,7 @@ internal sealed unsafe class NativeBuffer : IDisposable
 
     public long Length { get; }
 
-    /// <summary>Valid until disposed; for those up to <see cref="int.MaxValue"/> bytes.</summary>
+    /// <summary>The contents, valid until disposal. The length must be at most <see cref="int.MaxValue"/>.</summary>
     public Span<byte> Span
     {
         get
@@ -36,7 +36,7 @@ internal sealed unsafe class NativeBuffer : IDisposable
 
     public byte* Pointer => _start;
 
-    // Small ones would use up the number of mappings that a process may have.
+    // Small buffers use the C allocator, because they would exhaust the process's limit on memory mappings.
     private bool IsMapped => Length >= NativeArena.HugePageBytes;
 
     public void Dispose()

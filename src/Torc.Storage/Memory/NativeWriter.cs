@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Storage.Memory;
 
-/// <summary>Bytes that are appended to a <see cref="NativeBuffer"/>, which is replaced by a larger one when it is full.</summary>
+/// <summary>A growable, append-only byte buffer that is backed by a <see cref="NativeBuffer"/>.</summary>
 internal sealed class NativeWriter(int capacity) : IDisposable
 {
     private NativeBuffer _buffer = new(capacity);
@@ -11,7 +11,7 @@ internal sealed class NativeWriter(int capacity) : IDisposable
 
     public ReadOnlySpan<byte> Written => _buffer.Span[..Length];
 
-    /// <summary>So many bytes at the end to write to.</summary>
+    /// <summary>Extends the buffer by the given number of bytes, and returns them for the caller to fill.</summary>
     public Span<byte> Append(int bytes)
     {
         Check.That(bytes >= 0);

@@ -6,13 +6,15 @@ namespace Torc.Storage.Partitions;
 /// <summary>The (keyspace, partition) pairs that have been written to, found by two array lookups.</summary>
 internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : IDisposable
 {
-    /// <summary>Either object may cross the boundary of a cache line.</summary>
+    /// <summary>
+    /// Two cache lines, because a partition's state or directory object may straddle a line boundary.
+    /// </summary>
     private const int PrefetchedBytes = 128;
 
     private readonly PartitionState?[]?[] _byKeyspace = new PartitionState?[byte.MaxValue + 1][];
     private readonly KeyDirectory?[]?[] _directories = new KeyDirectory?[byte.MaxValue + 1][]; // for Prefetch
 
-    /// <summary>Where all directories are.</summary>
+    /// <summary>The arena from which all key directories allocate their memory.</summary>
     public BucketArena Buckets => buckets;
 
     public bool HasRoom => buckets.HasRoom;
@@ -39,7 +41,9 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
 
     public PartitionState GetOrAdd(byte keyspace, ushort partition) => Get(keyspace, partition) ?? Make(keyspace, partition);
 
-    /// <summary>Takes a partition out: it is empty from now on, and its directory belongs to the caller.</summary>
+    /// <summary>
+    /// Removes a partition's state, leaving the partition empty. The caller takes ownership of the result.
+    /// </summary>
     public PartitionState? Detach(byte keyspace, ushort partition)
     {
         PartitionState? state = Get(keyspace, partition);
@@ -61,7 +65,9 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return records;
     }
 
-    /// <summary>Of all partitions of the keyspaces below a number; without a version.</summary>
+    /// <summary>
+    /// Sums the counts of the first <paramref name="keyspaces"/> keyspaces. The maximum version is not set.
+    /// </summary>
     public PartitionCounts Sum(int keyspaces)
     {
         long records = 0, live = 0, withDeadline = 0, bytes = 0, withFieldDeadlines = 0;

@@ -4,28 +4,30 @@ using Torc.Base;
 
 namespace Torc.Storage.Records;
 
-/// <summary>What a record says. Persisted; frozen by a test.</summary>
+/// <summary>The type of a log record. The values are persisted and frozen by a test.</summary>
 internal enum RecordKind : byte
 {
-    /// <summary>The key's row from here on.</summary>
+    /// <summary>Sets the key's row.</summary>
     Put = 1,
 
-    /// <summary>The key has no record before the log offset in the version field.</summary>
+    /// <summary>Cancels the key's records before the log offset in the version field.</summary>
     Forget = 2,
 
-    /// <summary>The (keyspace, partition) has no record before the log offset in the version field.</summary>
+    /// <summary>Cancels all records of the (keyspace, partition) before the log offset in the version field.</summary>
     Drop = 3,
 
     /// <summary>The log is durable up to the log offset in the version field.</summary>
     FlushMark = 4,
 
-    /// <summary>Everything before this record is durable, and the run ended here.</summary>
+    /// <summary>Marks a clean shutdown. Everything before this record is durable.</summary>
     CleanStop = 5,
 
     /// <summary>The last record of a full segment.</summary>
     Seal = 6,
 
-    /// <summary>How the key's row differs from the one before, as <see cref="Edits.EditCodec"/> draws it. Since segment format 2.</summary>
+    /// <summary>
+    /// The difference from the key's previous row (see <see cref="Edits.EditCodec"/>). Requires segment format 2.
+    /// </summary>
     Edit = 7,
 }
 
@@ -38,24 +40,25 @@ internal readonly record struct RecordHeader(
 }
 
 /// <summary>
-/// A record of the log. Records lie one after the other in a segment, each on a multiple of 8 bytes, all numbers little-endian:
+/// Encodes log records. They are stored back to back in a segment, aligned to 8 bytes, with little-endian integers:
 /// <code>
 ///   0        4           8          11     12      13         14          16         32
 ///   +--------+-----------+----------+------+-------+----------+-----------+----------+-----+-----+---------+
-///   | CRC32C | row bytes | key bytes| kind | flags | keyspace | partition | version  | key | row | 0 to 8n |
+///   | CRC32C | row bytes | key bytes| kind | flags | keyspace | partition | version  | key | row | padding |
 ///   |  u32   |    u32    |   u24    |  u8  |  u8   |    u8    |    u16    | 16 bytes |     |     |         |
 ///   +--------+-----------+----------+------+-------+----------+-----------+----------+-----+-----+---------+
 /// </code>
-/// The checksum covers everything after itself, padding included, and starts from <see cref="Seed"/>: log id, segment sequence and offset.
-/// So a record is valid at its own place only: what a recycled file still holds, a misplaced sector, or a value that looks like
-/// a record is not one. A record is found by the length before it; after damage, by trying every multiple of 8 (<see cref="RecordWalker"/>).
-/// Marks carry a log offset in the version field and have neither key nor row.
+/// The checksum covers the rest of the record, including the zero padding, and its <see cref="Seed"/> depends on the
+/// log ID, the segment and the offset. A record is therefore valid only at its own position, which rules out old data
+/// in a recycled file, misdirected writes, and values that look like records. Each record's length leads to the next
+/// record. After corruption, <see cref="RecordWalker"/> tries every multiple of 8. Marks (FlushMark, CleanStop and
+/// Seal) have a log offset in the version field, and no key or row.
 /// <para>
-/// In memory, and nowhere else, the first field may say something else: always in a store without files, and otherwise when the greatest bit of the flags is set, which it
-/// is only after the record was written to its file.
+/// In memory only, the checksum field is reused as shown below. A store without files always does this. Other stores do
+/// so only after the record has been written to its file, and then set the highest bit of the flags.
 /// <code>
-///   bits 0..1   words of 8 bytes that follow the record and belong to no other: it took the place of a longer one (without files)
-///   bits 2..31  the second in which the key was last used, 0: not known. What evicts by age finds it here
+///   bits 0..1   slack: the unused 8-byte words after a record that overwrote a longer one (only without files)
+///   bits 2..31  the key's last access time in seconds, or 0 if unknown, for eviction by age
 /// </code>
 /// </para>
 /// </summary>
@@ -73,21 +76,24 @@ internal static class RecordCodec
     public static long SizeOf(long keyLength, long rowLength) =>
         (HeaderBytes + keyLength + rowLength + AlignmentBytes - 1) & -AlignmentBytes;
 
-    /// <summary>The record is about the log, not about keys.</summary>
+    /// <summary>Whether the record describes the log itself instead of keys.</summary>
     public static bool IsMark(RecordKind kind) => kind is RecordKind.FlushMark or RecordKind.CleanStop or RecordKind.Seal;
 
-    /// <summary>Where a record's checksum starts from.</summary>
+    /// <summary>Returns the initial checksum value for a record at this position.</summary>
     public static uint Seed(ulong logId, long sequence, int offset) =>
         Crc32C.Compute((ulong)offset, Crc32C.Compute((ulong)sequence, Crc32C.Compute(logId, seed: 0)));
 
-    /// <summary>Writes a record over the whole of <paramref name="to"/>, whose length is its size, but for the checksum.</summary>
+    /// <summary>
+    /// Writes a record, except for its checksum. <paramref name="to"/> must have exactly the record's size.
+    /// </summary>
     public static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row) => Write(to, header, key, row, first: 0);
 
     /// <summary>
-    /// Writes a record that never leaves memory over another of the same key, which is as long or longer. Who walks through the segment meanwhile finds whole records: what fills
-    /// the rest is there before the first word says so.
+    /// Overwrites a record of the same key and at least the same size, in a store without files. A concurrent scan of
+    /// the segment always sees valid record boundaries, because the filler for the leftover space is written before the
+    /// new length is published.
     /// </summary>
-    /// <param name="place">The other record, with the words that follow it.</param>
+    /// <param name="place">The old record, including its slack.</param>
     public static void WriteOver(Span<byte> place, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         int size = header.Size, rest = place.Length - size;
@@ -101,12 +107,12 @@ internal static class RecordCodec
         Write(place[..size], header, key, row, (uint)(rest / AlignmentBytes));
     }
 
-    /// <summary>Bytes that follow a record that never leaves memory and belong to no other.</summary>
+    /// <summary>Returns the number of unused bytes after a record, in a store without files.</summary>
     public static int RestBytes(ReadOnlySpan<byte> record) => (int)(BinaryPrimitives.ReadUInt32LittleEndian(record) & RestMask) * AlignmentBytes;
 
     /// <summary>
-    /// Bytes from the start of a record that never leaves memory to the next one. It may be overwritten meanwhile: its length and the words that follow it come from one load, so that they
-    /// belong together.
+    /// Returns the distance to the next record, in a store without files. The record may be overwritten concurrently,
+    /// so its length and slack are read with one atomic load.
     /// </summary>
     public static int PlaceBytes(ReadOnlySpan<byte> record)
     {
@@ -114,39 +120,45 @@ internal static class RecordCodec
         return (int)SizeOf(KeyLength(record), (long)(first >> 32)) + (int)((uint)first & RestMask) * AlignmentBytes;
     }
 
-    /// <summary>A record that never leaves memory was copied to where nothing follows it.</summary>
+    /// <summary>
+    /// Resets the slack of a record that has been copied to a new position, in a store without files.
+    /// </summary>
     public static void ClearRest(Span<byte> record) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record, BinaryPrimitives.ReadUInt32LittleEndian(record) & ~RestMask);
 
-    /// <summary>Remembers in a record in memory when its key was last used. It costs nothing while that is the same second.</summary>
-    /// <param name="record">Was looked at just now, so that it is in the processor's cache.</param>
-    /// <param name="second">Above 0.</param>
-    /// <param name="hasFile">The checksum gives way: the record's own file has it.</param>
+    /// <summary>
+    /// Stores the key's access time in an in-memory record. Skips the write if the time is unchanged.
+    /// </summary>
+    /// <param name="record">The record, which has just been read and is therefore in the CPU cache.</param>
+    /// <param name="second">The access time in seconds, which must be positive.</param>
+    /// <param name="hasFile">Whether the time replaces a checksum, which remains available in the file.</param>
     public static void WriteUse(Span<byte> record, uint second, bool hasFile)
     {
         uint first = BinaryPrimitives.ReadUInt32LittleEndian(record), used = second << UseShift;
         if (hasFile && (record[12] & UsedFlag) == 0)
-            Volatile.Write(ref record[12], (byte)(record[12] | UsedFlag)); // Before the checksum goes: who verifies the record meanwhile sees why it fails.
+            // Set the flag first, so that a concurrent verifier knows why the checksum does not match.
+            Volatile.Write(ref record[12], (byte)(record[12] | UsedFlag));
         else if (hasFile ? first == used : (first & ~RestMask) == used)
             return;
         Volatile.Write(ref MemoryMarshal.AsRef<uint>(record), hasFile ? used : (first & RestMask) | used);
     }
 
-    /// <summary>When the key was last used, as <see cref="WriteUse"/> was told; 0: not known.</summary>
+    /// <summary>Returns the access time that <see cref="WriteUse"/> stored, or 0 if it is unknown.</summary>
     public static uint UseOf(ReadOnlySpan<byte> record, bool hasFile) =>
         hasFile && !IsMarkedUsed(record) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(record) >> UseShift;
 
-    /// <summary>The record in memory has its last use where its checksum was.</summary>
+    /// <summary>Whether an access time has replaced the checksum of an in-memory record.</summary>
     public static bool IsMarkedUsed(ReadOnlySpan<byte> record) => (Volatile.Read(in record[12]) & UsedFlag) != 0;
 
-    /// <summary>A copy in memory is to be what it is in a file, but for the checksum.</summary>
+    /// <summary>Clears the in-memory flag of a copied record. The caller must then recompute the checksum.</summary>
     public static void ClearUse(Span<byte> record) => record[12] &= FlagsMask;
 
     private static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, uint first)
     {
-        // Four words at once, not nine fields: short stores that longer loads of the checksum read back would stall it.
+        // Write four words instead of nine fields, because the checksum's wide loads would stall on narrow stores.
         Span<byte> start = to[..HeaderBytes];
-        Volatile.Write(ref MemoryMarshal.AsRef<ulong>(start), (ulong)(uint)row.Length << 32 | first); // after what fills the rest of its place
+        // The write is volatile so that it is ordered after any filler that an overwrite has written.
+        Volatile.Write(ref MemoryMarshal.AsRef<ulong>(start), (ulong)(uint)row.Length << 32 | first);
         BinaryPrimitives.WriteUInt64LittleEndian(start[8..], (uint)key.Length | (ulong)header.Kind << 24 | (ulong)header.Flags << 32
             | (ulong)header.Keyspace << 40 | (ulong)header.Partition << 48);
         BinaryPrimitives.WriteUInt64LittleEndian(start[16..], header.Version.Low);
@@ -157,13 +169,13 @@ internal static class RecordCodec
             to[padding] = 0;
     }
 
-    /// <summary>Checksums a record that was written, or copied to another place.</summary>
+    /// <summary>Sets the checksum of a record that has been written or copied to a new position.</summary>
     public static void WriteChecksum(Span<byte> record, uint seed) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record, Crc32C.Compute(record[4..], seed));
 
     /// <summary>
-    /// Decodes the fixed part at the start of <paramref name="bytes"/>. False: no record starts here that ends within
-    /// <paramref name="roomBytes"/>. True proves nothing before <see cref="IsIntact"/>.
+    /// Decodes the header at the start of <paramref name="bytes"/>. Returns false if it is invalid or the record would
+    /// exceed <paramref name="roomBytes"/>. The record cannot be trusted until <see cref="IsIntact"/> has verified it.
     /// </summary>
     public static bool TryReadHeader(ReadOnlySpan<byte> bytes, long roomBytes, out RecordHeader header)
     {
@@ -181,12 +193,13 @@ internal static class RecordCodec
         return true;
     }
 
-    /// <summary>Decodes the fixed part of what is known to be a record.</summary>
+    /// <summary>Decodes the header of a record that is known to be valid.</summary>
     public static RecordHeader ReadHeader(ReadOnlySpan<byte> record)
     {
         ReadOnlySpan<byte> bytes = record[..HeaderBytes];
         uint keyAndKind = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
-        return new RecordHeader((RecordKind)(keyAndKind >> 24), (RecordFlags)(bytes[12] & FlagsMask), bytes[13], BinaryPrimitives.ReadUInt16LittleEndian(bytes[14..]),
+        return new RecordHeader((RecordKind)(keyAndKind >> 24), (RecordFlags)(bytes[12] & FlagsMask), bytes[13],
+            BinaryPrimitives.ReadUInt16LittleEndian(bytes[14..]),
             Unsigned128.ReadLittleEndian(bytes[16..]), (int)(keyAndKind & KeyBytesMax), BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
     }
 
@@ -209,7 +222,7 @@ internal static class RecordCodec
     public static ReadOnlySpan<byte> Row(ReadOnlySpan<byte> record, scoped in RecordHeader header) =>
         record.Slice(HeaderBytes + header.KeyLength, header.RowLength);
 
-    /// <summary>Whether the record that fills <paramref name="record"/> is what was written at the seed's place.</summary>
+    /// <summary>Verifies the checksum. <paramref name="record"/> must span exactly one record.</summary>
     public static bool IsIntact(ReadOnlySpan<byte> record, uint seed) =>
         BinaryPrimitives.ReadUInt32LittleEndian(record) == Crc32C.Compute(record[4..], seed);
 }

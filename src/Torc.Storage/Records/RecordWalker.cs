@@ -1,34 +1,40 @@
 namespace Torc.Storage.Records;
 
-/// <summary>What a <see cref="RecordWalker"/> stands on.</summary>
+/// <summary>The kind of item at the current position of a <see cref="RecordWalker"/>.</summary>
 internal enum WalkStep
 {
     Record,
 
-    /// <summary>Bytes that are no record, up to the next one that is, or to the end.</summary>
+    /// <summary>Invalid bytes, which extend to the next valid record or to the end.</summary>
     Bad,
 
     End,
 }
 
 /// <summary>
-/// Walks the records of a segment's bytes, verifying each. After bytes that are no record it tries every multiple of 8 until a
-/// record is valid at its place again, with a bound on the work (a value can look like a million long records).
+/// Iterates over the records of a segment and verifies each one. After invalid bytes, it tries every multiple of 8
+/// until it finds a valid record. That search is bounded, because a stored value could look like a million long
+/// records.
 /// </summary>
-/// <param name="isResident">The bytes are a segment's memory, where a record that was used since it was written has no checksum.</param>
+/// <param name="isResident">
+/// Whether the bytes are a segment's live memory, in which an access time may have replaced a record's checksum.
+/// </param>
 internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong logId, long sequence, bool isResident = false)
 {
-    /// <summary>Bytes checksummed while looking for the next record, in multiples of the segment; beyond, the rest counts as bad.</summary>
+    /// <summary>
+    /// The maximum number of bytes to checksum while searching for valid records, as a multiple of the segment's
+    /// length. Beyond that, the rest of the segment counts as invalid.
+    /// </summary>
     public const int SearchFactorMax = 16;
 
     private readonly ReadOnlySpan<byte> _segment = segment;
     private long _searchBytesLeft = (long)segment.Length * SearchFactorMax;
     private int _next = offset;
 
-    /// <summary>Where the record or the bad bytes begin.</summary>
+    /// <summary>The start offset of the current record or invalid range.</summary>
     public int Offset { get; private set; }
 
-    /// <summary>Where they end.</summary>
+    /// <summary>The end offset of the current record or invalid range.</summary>
     public readonly int End => _next;
 
     public RecordHeader Header { get; private set; }
@@ -60,7 +66,10 @@ internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong l
             && (RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(logId, sequence, offset)) || (isResident && IsUsedMeanwhile(rest)));
     }
 
-    /// <summary>The checksum was looked at before: the flag that explains it is to be read after it.</summary>
+    /// <summary>
+    /// Whether an access time has replaced the checksum. A concurrent writer sets the flag first, so the barrier
+    /// ensures that the flag is read after the checksum.
+    /// </summary>
     private static bool IsUsedMeanwhile(ReadOnlySpan<byte> record)
     {
         Interlocked.MemoryBarrier();

@@ -9,13 +9,14 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Fills the key directories with the last record of each key by place in the log. A forget or drop covers what lies before the offset
-/// that it names, which stays true when compaction moved it to a later place.
+/// Rebuilds the key directories during recovery, with the last record of each key in log order. A Forget or Drop record
+/// cancels the records of a key or partition before the offset that it contains, so it remains correct when compaction
+/// moves it to a later position.
 /// <para>
-/// Partition by partition the entries of all indexes are brought together, sorted by hash, and the survivors given to the directory as
-/// a whole. Two entries are the same key's only if their keys are equal, not their hashes; as they lie beside each other then,
-/// keys are looked at only where a hash occurs twice. Why not insert record by record: each is a random access to the
-/// directory, a second to the older entry's key, and makes regions grow step by step.
+/// For each partition, the entries of all segment indexes are collected and sorted by hash, and the survivors are bulk
+/// loaded into the directory. Hashes can collide, so keys must be compared, but only among adjacent entries with the
+/// same hash. Inserting records one by one would cost a random access to the directory and another to the older entry's
+/// key, and would resize the directory repeatedly.
 /// </para>
 /// The entries are collected in batches that fit into <c>bytesMax</c>, with one pass over the indexes for each batch.
 /// Indexes that do not fit into memory together are read from disk in every pass.
@@ -38,16 +39,16 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     private readonly List<(Segment Segment, SegmentIndex? Kept, Func<SegmentIndex>? Read)> _sources = [];
     private readonly PartitionRun?[]?[] _runs = new PartitionRun?[byte.MaxValue + 1][];
     private readonly List<PartitionRun> _ordered = [];
-    private readonly List<ReplayEntry> _alive = []; // of one hash
-    private readonly List<long> _lastEdits = []; // of each of them, or -1
+    private readonly List<ReplayEntry> _alive = []; // the surviving puts with the current hash
+    private readonly List<long> _lastEdits = []; // the address of each survivor's last edit, or -1
     private readonly ReplaySort _sort = new(segments);
     private long _keptBytes;
     private bool _copiesKeys;
 
-    /// <summary>Keys that the directory has at a put although edits follow it.</summary>
+    /// <summary>The keys whose put record is followed by edits (diffs), which still have to be applied.</summary>
     public List<EditedKey> Edited { get; } = [];
 
-    /// <summary>Takes over the index of the next segment, in order of the log.</summary>
+    /// <summary>Adds the next segment in log order, and takes ownership of its index.</summary>
     public void Add(Segment segment, SegmentIndex index)
     {
         _sources.Add((segment, index, null));
@@ -55,7 +56,10 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         Count(segment, index);
     }
 
-    /// <summary>Adds the next segment without keeping its index. Every call must read the same records.</summary>
+    /// <summary>
+    /// Adds the next segment without keeping its index. Each call of <paramref name="read"/> must return the same
+    /// records.
+    /// </summary>
     public void Add(Segment segment, Func<SegmentIndex> read)
     {
         _sources.Add((segment, null, read));
@@ -104,7 +108,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     private static long SortBytesOf(PartitionRun run) =>
         (long)run.Records * (sizeof(ReplayEntry) + sizeof(DirectoryEntry));
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery is over before a tier above the first is reached.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery ends before tiered JIT would optimize this.
     private void Count(Segment segment, SegmentIndex index)
     {
         foreach (ref readonly IndexRecord record in index.Records)
@@ -243,7 +247,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         return count;
     }
 
-    /// <summary>The keys of entries that share their hash will be compared.</summary>
+    /// <summary>Prefetches the keys of adjacent entries with the same hash, because they will be compared.</summary>
     private static void PrefetchKeys(ReadOnlySpan<ReplayEntry> sorted, int index)
     {
         if (!Sse.IsSupported || index >= sorted.Length || sorted[index].Hash != sorted[index - 1].Hash)
@@ -252,7 +256,10 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         Sse.Prefetch0(sorted[index - 1].KeyPointer);
     }
 
-    /// <summary>What is left of records with one hash, in order of the log: nearly always the last of one key.</summary>
+    /// <summary>
+    /// Replays the records with one hash in log order to find the survivors. The result is almost always the last
+    /// record of a single key.
+    /// </summary>
     private void Resolve(ReadOnlySpan<ReplayEntry> group, ReplayBatch batch)
     {
         _alive.Clear();

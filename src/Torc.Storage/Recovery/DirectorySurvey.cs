@@ -4,27 +4,27 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// First look at a directory: which files there are, and whether they are this shard's log in a format that this version knows. Changes
-/// nothing, so that a refusal leaves everything as it was.
+/// The first step of recovery. It lists the files in a directory, and checks that they are this shard's log in a
+/// supported format. It modifies nothing, so a rejected directory is left as it was.
 /// </summary>
 internal sealed class DirectorySurvey
 {
     public List<FoundSegment> Segments { get; } = [];
 
-    /// <summary>Hint files by the segment they are for.</summary>
+    /// <summary>The hint files (segment indexes), by segment sequence number.</summary>
     public SortedDictionary<long, DiskFileInfo> Hints { get; } = [];
 
     public SortedDictionary<long, DiskFileInfo> Spares { get; } = [];
 
     public string? UnknownFile { get; private set; }
 
-    /// <summary>A segment whose header the disk does not give, or gives with wrong bits.</summary>
+    /// <summary>The name of a segment whose header is unreadable or corrupt, if any.</summary>
     private string? DamagedHeader { get; set; }
 
     /// <summary>A valid header of this shard; null when the directory has none.</summary>
     public SegmentHeader? AnyHeader { get; private set; }
 
-    /// <summary>The greatest sequence that a file name ever used.</summary>
+    /// <summary>The highest sequence number in the name of any segment file.</summary>
     public long SequenceMax { get; private set; }
 
     public static OpenOutcome Make(IDisk disk, StorageOptions options, out DirectorySurvey survey, out string refusal)
@@ -69,7 +69,9 @@ internal sealed class DirectorySurvey
         }
     }
 
-    /// <summary>The very first segment of a log, whose header a crash tore before anything else was written.</summary>
+    /// <summary>
+    /// Whether the only segment is the log's first, with a header that a crash tore before any record was written.
+    /// </summary>
     private bool IsTornBirth()
     {
         if (Segments is not [{ Sequence: 1 } first] || first.File.Length < StorageOptions.SegmentBytesMin)

@@ -7,18 +7,22 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Recovery;
 
-/// <summary>A key whose put record is followed by edits.</summary>
-/// <param name="Put">The address that the directory has.</param>
-/// <param name="LastEdit">The address of its last record.</param>
+/// <summary>A key whose put record is followed by edits, which are records that store only a diff.</summary>
+/// <param name="Put">The address of the put record, to which the key directory currently points.</param>
+/// <param name="LastEdit">The address of the key's last edit.</param>
 internal readonly record struct EditedKey(ulong Hash, long Put, long LastEdit);
 
 /// <summary>
-/// Makes the rows that the log has as a put and edits, in one walk through the segments from the oldest such put on. Each edit names the end of the record that it builds
-/// on, so the walk needs no keys. A row that is large is made so at once: else each of its edits would copy all of it.
+/// Rebuilds the rows that are logged as a put followed by edits, in one pass that starts at the segment of the oldest
+/// such put. Each edit contains the end offset of its base record, so no keys need to be compared. A long row is
+/// converted to an <see cref="ILargeRow"/> immediately, because each edit would otherwise copy the entire row.
 /// </summary>
-internal sealed class EditReplay(SegmentTable segments, PartitionTable partitions, EditedRows edited, ILargeRowMaker? large, ulong logId, RecoveryReport report) : IDisposable
+internal sealed class EditReplay(
+    SegmentTable segments, PartitionTable partitions, EditedRows edited, ILargeRowMaker? large, ulong logId,
+    RecoveryReport report) : IDisposable
 {
-    private readonly Dictionary<long, Row> _byPut = [], _byEnd = []; // by address; by the log offset after their last record
+    // Rows by the address of their put until it is read, and then by the end offset of their latest record.
+    private readonly Dictionary<long, Row> _byPut = [], _byEnd = [];
     private readonly List<Row> _broken = [];
     private ByteWriter _next = new();
 
@@ -91,7 +95,9 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
         _byEnd[end] = row;
     }
 
-    /// <summary>Where an edit cannot be read the key keeps what those before it made.</summary>
+    /// <summary>
+    /// Installs the rebuilt row. If an edit was unreadable, the key keeps the result of the earlier edits.
+    /// </summary>
     private void Finish(Row row, long from)
     {
         if (row.LastEdit != row.Key.LastEdit)
@@ -100,7 +106,9 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
             return;
         ReadOnlySpan<byte> bytes = row.Bytes.Written;
         RecordHeader header = row.Header with { Kind = RecordKind.Put, RowLength = row.Large?.Summary.Length ?? bytes.Length };
-        long address = row.Large is { } large ? edited.Large.Restore(large, header, row.Name, row.End, from) : edited.Restore(from, header, row.Name, bytes, row.End);
+        long address = row.Large is { } large
+            ? edited.Large.Restore(large, header, row.Name, row.End, from)
+            : edited.Restore(from, header, row.Name, bytes, row.End);
         PartitionState partition = partitions.GetOrAdd(header.Keyspace, header.Partition);
         Check.That(partition.Directory.Replace(row.Key.Hash, row.Key.Put, address));
         Segment before = segments.At(row.Key.Put, out int offset);
@@ -111,7 +119,9 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
         segments.At(address, out _).AddLive(header.Size);
     }
 
-    /// <summary>Something that the key's row is made of cannot be read: this copy does not count as whole.</summary>
+    /// <summary>
+    /// Reports that a record of the key is unreadable, so that this replica is not considered in sync.
+    /// </summary>
     private void Report(in EditedKey key)
     {
         Segment segment = segments.At(key.LastEdit, out int offset);
@@ -126,10 +136,10 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
 
         public RecordHeader PutHeader { get; private set; }
 
-        /// <summary>Of the last record.</summary>
+        /// <summary>The header of the last record that was applied.</summary>
         public RecordHeader Header { get; set; }
 
-        /// <summary>Its address; negative when there is none.</summary>
+        /// <summary>The address of the last edit that was applied, or -1 if there is none.</summary>
         public long LastEdit { get; set; } = -1;
 
         /// <summary>The log offset after the last record.</summary>
@@ -137,9 +147,11 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
 
         public byte[] Name { get; private set; } = [];
 
-        public ByteWriter Bytes { get; set; } = null!; // from the put on
+        public ByteWriter Bytes { get; set; } = null!; // set when the put is read
 
-        /// <summary>The row, when it is not in <see cref="Bytes"/>.</summary>
+        /// <summary>
+        /// The row if it has been converted to a large row, in which case <see cref="Bytes"/> is empty.
+        /// </summary>
         public ILargeRow? Large { get; private set; }
 
         private bool _staysWhole;
@@ -153,13 +165,16 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
 
         public void Enlarge(ILargeRowMaker? maker, Unsigned128 version)
         {
-            if (maker is null || _staysWhole || (Bytes.Length < maker.BytesMin && !maker.IsStub(Bytes.Written)) || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
+            if (maker is null || _staysWhole || (Bytes.Length < maker.BytesMin && !maker.IsStub(Bytes.Written))
+                || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
                 return;
             Large = large;
             Bytes.ClearAndKeep(0);
         }
 
-        /// <summary>False: the row is in one piece, and has to be changed there.</summary>
+        /// <summary>
+        /// Applies a diff to the large row. Returns false if it must be applied to <see cref="Bytes"/> instead.
+        /// </summary>
         public bool TryEditLarge(Unsigned128 version, ReadOnlySpan<byte> difference)
         {
             if (Large is null)
@@ -169,7 +184,7 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
                 Large.Apply(difference);
                 return true;
             }
-            // It was changed as one in one piece, and mostly is again.
+            // The diff was made on the serialized row, as later ones probably were too, so switch back to that form.
             Large.CopyTo(Bytes.GetSpan(Large.Length));
             Bytes.Advance(Large.Length);
             Large = null;

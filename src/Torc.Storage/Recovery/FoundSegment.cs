@@ -4,7 +4,7 @@ using Torc.Storage.Segments;
 
 namespace Torc.Storage.Recovery;
 
-/// <summary>Bytes of a segment that are no record.</summary>
+/// <summary>A range of bytes in a segment that contains no valid record.</summary>
 internal readonly record struct BadRange(int From, int To);
 
 /// <summary>A segment file as recovery finds it.</summary>
@@ -18,33 +18,39 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
 
     public SegmentHeaderState HeaderState { get; set; }
 
-    /// <summary>Meaningful when the state is valid.</summary>
+    /// <summary>The decoded header. It is meaningful only if <see cref="HeaderState"/> is Valid.</summary>
     public SegmentHeader Header { get; set; }
 
-    /// <summary>The header is another segment's: a recycled file that never got its own.</summary>
+    /// <summary>
+    /// Whether the header belongs to another segment, because a recycled file never got its new header.
+    /// </summary>
     public bool IsMisnamed => HeaderState == SegmentHeaderState.Valid && Header.Sequence != Sequence;
 
     public bool HasOwnHeader => HeaderState == SegmentHeaderState.Valid && !IsMisnamed;
 
     public long HintLength { get; set; } = -1;
 
-    /// <summary>Whether its records are known, from its hint or from a scan.</summary>
+    /// <summary>
+    /// Whether the segment's records are known, from its hint file (its on-disk index) or from a scan.
+    /// </summary>
     public bool IsRead { get; set; }
 
-    /// <summary>Null if the segment was not read, or if the indexes of the log do not fit into memory.</summary>
+    /// <summary>The segment's index. Null if it was not read, or if the log's indexes do not fit into memory.</summary>
     public SegmentIndex? Index { get; set; }
 
     public bool IsFromHint { get; set; }
 
-    /// <summary>In ascending order.</summary>
+    /// <summary>The invalid ranges, in ascending order.</summary>
     public List<BadRange> Bad { get; } = [];
 
-    /// <summary>Records of any kind that were found; unknown (zero) when the hint was believed.</summary>
+    /// <summary>
+    /// The number of records of any kind that the scan found, or 0 if the hint file was used instead.
+    /// </summary>
     public int Records { get; set; }
 
     public RecordKind LastKind { get; set; }
 
-    /// <summary>Where its records ended once, as its hint says; less when nothing does.</summary>
+    /// <summary>The end offset that the hint file proves the records once reached, or 0 if it is unknown.</summary>
     public int LeastEnd { get; set; }
 
     /// <summary>Where the last record ends.</summary>

@@ -2,32 +2,32 @@ using Torc.Base;
 
 namespace Torc.Storage.Recovery;
 
-/// <summary>The records of one (keyspace, partition) during recovery.</summary>
+/// <summary>The totals and sort state of one (keyspace, partition) while recovery replays its records.</summary>
 internal sealed class PartitionRun(byte keyspace, ushort partition)
 {
     public byte Keyspace { get; } = keyspace;
 
     public ushort Partition { get; } = partition;
 
-    /// <summary>Put and forget records in the whole log.</summary>
+    /// <summary>The number of the partition's Put, Edit and Forget records in the entire log.</summary>
     public int Records { get; set; }
 
-    /// <summary>The forget records among them.</summary>
+    /// <summary>The number of Forget records, each of which removes a key.</summary>
     public int Forgets { get; set; }
 
-    /// <summary>The length of all their keys.</summary>
+    /// <summary>The total length of the records' keys.</summary>
     public long KeyBytes { get; set; }
 
-    /// <summary>Puts before this log offset were dropped.</summary>
+    /// <summary>The log offset at which the partition was last dropped. Earlier puts are ignored.</summary>
     public long DropOffset { get; set; }
 
-    /// <summary>Where its entries begin in the batch that is sorted now.</summary>
+    /// <summary>The index of the partition's first entry in the current <see cref="ReplayBatch"/>.</summary>
     public int Start { get; set; }
 
-    /// <summary>Where the next one goes; negative while the run is not in the batch.</summary>
+    /// <summary>The index for the next entry, or -1 if the partition is not in the current batch.</summary>
     public int Next { get; set; } = -1;
 
-    /// <summary>Whether a batch has had a record of it that no drop record covers.</summary>
+    /// <summary>Whether any batch contained a record of the partition that was not canceled by a drop.</summary>
     public bool HasEntries { get; set; }
 
     public Unsigned128 VersionMax { get; set; }

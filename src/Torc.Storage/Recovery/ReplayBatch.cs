@@ -53,7 +53,7 @@ internal sealed unsafe class ReplayBatch : IDisposable
             new ReplayEntry(record.Hash, address, record.Kind, record.Flags, key, record.KeyLength, size);
     }
 
-    /// <summary>Returns the entries of a partition in the order of the log, and ends its part in the batch.</summary>
+    /// <summary>Returns the entries of a partition in log order, and removes the partition from the batch.</summary>
     public ReadOnlySpan<ReplayEntry> Take(PartitionRun run)
     {
         var entries = new ReadOnlySpan<ReplayEntry>((ReplayEntry*)_entries.Pointer + run.Start, run.Next - run.Start);
@@ -61,7 +61,7 @@ internal sealed unsafe class ReplayBatch : IDisposable
         return entries;
     }
 
-    /// <summary>The log offset before which a forget record removes its key.</summary>
+    /// <summary>Returns the log offset before which a Forget record cancels the records of its key.</summary>
     public long CoveredBy(in ReplayEntry forget) => _coveredOffsets[forget.Size];
 
     public void Dispose()

@@ -3,7 +3,7 @@ using Torc.Storage.Records;
 
 namespace Torc.Storage.Recovery;
 
-/// <summary>A put or forget record on its way into a key directory.</summary>
+/// <summary>A compact description of a log record, which recovery sorts to rebuild a key directory.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly unsafe struct ReplayEntry(ulong hash, long address, RecordKind kind, RecordFlags flags, byte* key, int keyLength, int size)
 {
@@ -16,7 +16,10 @@ internal readonly unsafe struct ReplayEntry(ulong hash, long address, RecordKind
 
     public readonly ulong Hash = hash;
 
-    /// <summary>For a forget record, this is its number among those of its <see cref="ReplayBatch"/> instead.</summary>
+    /// <summary>
+    /// The size of the record. For a Forget record (a key removal), it is instead an index into the
+    /// <see cref="ReplayBatch"/>'s list of removal offsets.
+    /// </summary>
     public readonly int Size = size;
 
     public long Address => (long)(_word & ((1UL << AddressBits) - 1));

@@ -4,20 +4,20 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Sorts the entries of one partition by hash, and those of one hash by their place in the log. Hashes are evenly spread, so one distribution by
-/// their first bits leaves groups of a few, which insertion sort ends; a group that is not small (somebody chose keys for
-/// it, or one key was written very often) is left to the ordinary sort.
+/// Sorts the entries of one partition by hash, and then by log order. Hashes are evenly distributed, so one radix pass
+/// on their leading bits leaves small groups, which insertion sort finishes. A large group, caused by adversarial keys
+/// or by a frequently written key, uses the standard sort instead.
 /// </summary>
 internal sealed class ReplaySort(SegmentTable segments)
 {
     private const int DigitBitsMax = 16;
-    private const int GroupEntriesLog2 = 2; // aimed at
+    private const int GroupEntriesLog2 = 2; // the target group size
     private const int SmallGroupMax = 64;
 
     private readonly int[] _ends = new int[1 << DigitBitsMax];
 
-    /// <summary>Leaves the sorted entries in <paramref name="into"/>, which is as long. Entries come in order of the log.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery is over before a tier above the first is reached.
+    /// <summary>Sorts entries, which must be in log order, into a span of the same length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery ends before tiered JIT would optimize this.
     public void Sort(ReadOnlySpan<ReplayEntry> entries, Span<ReplayEntry> into)
     {
         int bits = Math.Clamp(int.Log2(entries.Length | 1) - GroupEntriesLog2, 1, DigitBitsMax);

@@ -5,14 +5,17 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Learns what each segment holds, newest first, and with it the highest durable offset that any header, mark or <see cref="ReachedFile"/> names. A
-/// hint is believed only for a segment that lies wholly below that offset (newer segments have named it by then).
-/// It keeps the indexes of all segments if they fit into <c>indexBytesMax</c>, and otherwise none.
+/// Builds the index of each segment during recovery, newest first, and finds the highest durable offset that is
+/// recorded in any segment header, mark record or <see cref="ReachedFile"/>. A hint file (a stored index) is trusted
+/// only if its segment is entirely below that offset, which the newer segments have established by then. The indexes
+/// are kept in memory only if all of them fit into <c>indexBytesMax</c>.
 /// </summary>
 internal sealed class SegmentReader(
     IDisk disk, ulong logId, int segmentBytes, long reachedOffset, long indexBytesMax, RecoveryReport report)
 {
-    /// <summary>Everything below it was durable: what is missing there was lost by the disk.</summary>
+    /// <summary>
+    /// The offset up to which the log is known to have been durable. Data missing below it is corruption.
+    /// </summary>
     public long NamedOffset { get; private set; } = reachedOffset;
 
     public void ReadAll(DirectorySurvey survey)
@@ -68,9 +71,10 @@ internal sealed class SegmentReader(
     }
 
     /// <summary>
-    /// Records above the known durable offset may exist only in the page cache. A sync does not settle that: after a
-    /// failed sync, Linux keeps the pages readable but marks them clean, and never writes them. So they are synced,
-    /// dropped from the cache and read again, which shows the log as a power loss would leave it.
+    /// Scans the records that are really on disk. Records above the known durable offset may exist only in the page
+    /// cache. A sync alone is not enough, because after an earlier failed sync, Linux keeps the pages readable but
+    /// marks them clean and never writes them. So they are synced, dropped from the cache and read again, which shows
+    /// the log as a power loss would leave it.
     /// </summary>
     private void ScanDurable(FoundSegment segment)
     {

@@ -11,9 +11,10 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Opens a store: surveys the directory, reads what the segments hold, cuts a torn tail, fills the key directories, and starts the run
-/// with a segment of its own. A recovered segment is sealed and never appended to, so that no byte that an earlier run may
-/// have acknowledged is ever written again. Until <see cref="Repair"/> nothing on the disk is changed.
+/// Opens a store: lists the directory, indexes the segments, truncates a torn tail, rebuilds the key directories, and
+/// starts a new segment for this run (one lifetime of the process). A recovered segment is sealed and never appended
+/// to, so data that an earlier run may have acknowledged is never overwritten. No segment is modified before
+/// <see cref="Repair"/>.
 /// </summary>
 internal static class StoreOpener
 {
@@ -83,7 +84,9 @@ internal static class StoreOpener
     private static ulong NewLogId(StorageOptions options, Instant now) =>
         StableHash.Combine(StableHash.Combine((ulong)now.WallMs, (ulong)now.MonotonicMicros), (ulong)options.ShardIndex);
 
-    /// <summary>Those that the roster names and that nobody has found. Each is damage: what it held is not there.</summary>
+    /// <summary>
+    /// Returns the segments that the manifest lists but that do not exist, and reports each as damage.
+    /// </summary>
     private static List<long> MissingSegments(IDisk disk, ulong logId, DirectorySurvey survey, RecoveryReport report)
     {
         SegmentManifest? roster = SegmentManifest.Read(disk, SegmentManifest.FileName, logId, out string problem);
@@ -117,8 +120,9 @@ internal static class StoreOpener
     }
 
     /// <summary>
-    /// Brings the files to what was decided: dropped segments go first, newest first, so that a crash on the way leaves a log that the
-    /// same decision cuts again. <see cref="SegmentReader"/> has synced the records that are kept.
+    /// Applies the truncation to the files. Dropped segments are removed first, newest first, so that after a crash
+    /// partway through, recovery truncates the log at the same point. <see cref="SegmentReader"/> has already synced
+    /// the records that are kept.
     /// </summary>
     private static void Repair(
         IDisk disk, DirectorySurvey survey, TailCut cut, StorageOptions options, SegmentSupply supply)
@@ -159,11 +163,15 @@ internal static class StoreOpener
         torn.File.Sync();
     }
 
+    /// <summary>
+    /// Deletes the empty segment that was kept as evidence of the previous run, once the current run has its own
+    /// segment on disk.
+    /// </summary>
     private static void DismissWitness(IDisk disk, FoundSegment witness, bool isSucceeded)
     {
         witness.File.Dispose();
         if (!isSucceeded)
-            return; // No space for this run's own header yet: the next start finds the witness again.
+            return; // There is no space for this run's segment yet, so keep the marker for the next recovery.
         disk.Delete(witness.Name);
         disk.SyncDirectory();
     }
@@ -206,7 +214,10 @@ internal static class StoreOpener
         edits.Run(replay.Edited);
     }
 
-    /// <summary>Prepares this run's first segment, so that the disk knows of the run before it appends. Without space the maintenance does it later.</summary>
+    /// <summary>
+    /// Creates this run's first segment, so that the run is recorded on disk before it appends anything. If there is no
+    /// space, maintenance creates the segment later.
+    /// </summary>
     private static void StartRun(IDisk disk, StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log)
     {
         if (!segments.TryRentMemory(out int memorySlot))
@@ -218,7 +229,9 @@ internal static class StoreOpener
     }
 
     private static ShardStore Assemble(
-        StorageOptions options, ReachedFile? reached, ulong logId, long run, Instant now, Action<SegmentTable, PartitionTable, EditedRows> fill, SegmentSupply? supply = null, Action<SegmentTable, LogTail>? start = null)
+        StorageOptions options, ReachedFile? reached, ulong logId, long run, Instant now,
+        Action<SegmentTable, PartitionTable, EditedRows> fill, SegmentSupply? supply = null,
+        Action<SegmentTable, LogTail>? start = null)
     {
         supply ??= new SegmentSupply(reservedSegments: 0);
         supply.TakesEdits = options.HasEdits;
