@@ -6,9 +6,10 @@ internal static class Allocations
     private const int Runs = 5;
 
     /// <summary>
-    /// The fewest bytes that one of a few runs allocated on this thread. A collection that other tests cause in the middle of
-    /// a run takes arrays out of the shared pool and ends this thread's allocation buffer early, which both count as allocated;
-    /// code that allocates does so in every run.
+    /// Runs the action several times, and returns the fewest bytes that a run allocated on this thread. A garbage
+    /// collection caused by other tests trims the shared array pool and retires this thread's allocation buffer early,
+    /// and both show up as allocations. The minimum filters out that noise, because code that really allocates does so
+    /// in every run.
     /// </summary>
     public static long Least(Action run)
     {

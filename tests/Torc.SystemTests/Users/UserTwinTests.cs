@@ -6,7 +6,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Users;
 
-/// <summary>The same calls about users go to Torc and to Debian's redis-server, and have to get the same replies, word for word.</summary>
+/// <summary>
+/// Sends the same ACL and AUTH commands to Torc and to Debian's redis-server, and requires identical replies.
+/// </summary>
 public sealed class UserTwinTests
 {
     private const int Clients = 8, CallsOfEach = 1_250;
@@ -18,7 +20,9 @@ public sealed class UserTwinTests
         using var redis = new RedisServer();
         using TorcCluster cluster = TorcCluster.Start(1, "--durability=os");
         using RespClient ofRedis = redis.Connect(), ofTorc = cluster[0].Connect();
-        (string Name, int Arity)[] commands = [.. CommandsOf(ofRedis).Intersect(CommandsOf(ofTorc)).Where(static command => command.Name != "debug").Order()]; // here its few forms are subcommands
+        // DEBUG is left out because Torc, unlike Redis, describes its forms as subcommands.
+        (string Name, int Arity)[] commands = [.. CommandsOf(ofRedis).Intersect(CommandsOf(ofTorc))
+            .Where(static command => command.Name != "debug").Order()];
         var different = new ConcurrentQueue<string>();
         var replies = new ConcurrentDictionary<string, int>();
 
@@ -30,9 +34,13 @@ public sealed class UserTwinTests
             {
                 string[] call = calls.Next();
                 (string expected, string came) = (Reply(right, call), Reply(own, call));
-                replies.AddOrUpdate($"{call[0]} {expected.Split(' ')[0]} {(expected[0] == 'B' ? expected.Split(' ')[^1] : "")}".Trim(), 1, static (_, times) => times + 1);
+                replies.AddOrUpdate(
+                    $"{call[0]} {expected.Split(' ')[0]} {(expected[0] == 'B' ? expected.Split(' ')[^1] : "")}".Trim(),
+                    1, static (_, times) => times + 1);
                 if (came != expected)
-                    different.Enqueue($"{string.Join(' ', call)}: {came}; redis: {expected}; {string.Join("; ", own.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");
+                    different.Enqueue(
+                        $"{string.Join(' ', call)}: {came}; redis: {expected}; "
+                        + $"{string.Join("; ", own.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");
             }
         }))];
         Array.ForEach(clients, static client => client.Start());
@@ -51,10 +59,12 @@ public sealed class UserTwinTests
         using RespClient right = redis.Connect(), own = cluster[0].Connect();
 
         own.Text(["ACL", "SETUSER", "ada", .. CommandsOf(right).Select(static command => "-" + command.Name)]).ShouldBe("OK");
-        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe([.. right.Call("ACL", "CAT").Items.Select(static item => item.Text), "json", "search", "timeseries", "bloom"]);
+        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe(
+            [.. right.Call("ACL", "CAT").Items.Select(static item => item.Text),
+            "json", "search", "timeseries", "bloom"]);
     }
 
-    /// <summary>After a login the connection is <c>default</c> again.</summary>
+    /// <summary>Returns the reply as text. After AUTH, resets the connection to the <c>default</c> user.</summary>
     private static string Reply(RespClient client, string[] call)
     {
         RespValue reply = client.Call(call);
@@ -65,5 +75,7 @@ public sealed class UserTwinTests
 
     private static IEnumerable<(string Name, int Arity)> CommandsOf(RespClient client) =>
         client.Call("COMMAND").Items.SelectMany(static command => command.Items[^1].Items.Prepend(command))
-            .Select(static command => (command.Items[0].Text, int.Parse(RespClient.TextOf(command.Items[1])!, System.Globalization.CultureInfo.InvariantCulture)));
+            .Select(static command => (
+                command.Items[0].Text,
+                int.Parse(RespClient.TextOf(command.Items[1])!, System.Globalization.CultureInfo.InvariantCulture)));
 }

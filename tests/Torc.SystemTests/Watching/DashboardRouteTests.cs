@@ -8,7 +8,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Watching;
 
-/// <summary>Whose commands the HTTP port of a real node runs.</summary>
+/// <summary>Tests who may run commands through the dashboard's HTTP routes on a real node.</summary>
 public sealed class DashboardRouteTests : IDisposable
 {
     private const string Repair = """{"command":["TORC.REPAIR","START"]}""", SlowLog = """{"command":["SLOWLOG","GET"],"onAllNodes":true}""";
@@ -31,23 +31,32 @@ public sealed class DashboardRouteTests : IDisposable
         Post(Repair, Mark, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("only from the node's own machine");
         using HttpResponseMessage preflight = _client.Send(new HttpRequestMessage(HttpMethod.Options, "/dashboard/run"));
         (preflight.StatusCode, preflight.Headers.Contains("Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.MethodNotAllowed, false));
-        string[] unsound = ["", "null", "{", "{}", """{"command":[]}""", """{"command":["SLOWLOG",null]}""", """{"command":["FLUSHALL"]}""", """{"command":["SLOWLOG","RESET"]}""",
-            """{"command":["TORC.CLUSTER","JOIN"],"onAllNodes":true}""", $$"""{"command":["SLOWLOG","GET","{{new string('1', 70_000)}}"]}"""];
+        string[] unsound =
+        [
+            "", "null", "{", "{}", """{"command":[]}""", """{"command":["SLOWLOG",null]}""",
+            """{"command":["FLUSHALL"]}""", """{"command":["SLOWLOG","RESET"]}""",
+            """{"command":["TORC.CLUSTER","JOIN"],"onAllNodes":true}""",
+            $$"""{"command":["SLOWLOG","GET","{{new string('1', 70_000)}}"]}"""
+        ];
         unsound.ShouldAllBe(body => Post(body, Mark).Code == 400);
         client.Text("INFO", "commandstats")!.ShouldNotMatch("repair|flushall|slowlog");
         Post(Repair, Mark).ShouldBe((200, """[{"node":0,"reply":"OK"}]"""));
 
-        // The status is still open then, as it always was; the slow log has keys and values.
+        // With a password set, the status stays public. The slow log needs a login, because it shows keys and values.
         client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
         JsonElement.Parse(cluster[0].Get("/v1/status")).GetProperty("verdict").GetProperty("headline").GetString().ShouldBe("All is well");
-        (Post(SlowLog, Mark).Code, Post(SlowLog, Mark, Login("default:wrong")).Code, Post(SlowLog, Mark, Login("nobody:long-password")).Code).ShouldBe((401, 401, 401));
-        Post(SlowLog, Mark, ("Host", "torc.example"), ("X-Forwarded-For", "192.0.2.1"), Login("default:long-password")).Text.ShouldStartWith("""[{"node":0,"reply":[""");
+        (Post(SlowLog, Mark).Code, Post(SlowLog, Mark, Login("default:wrong")).Code,
+            Post(SlowLog, Mark, Login("nobody:long-password")).Code).ShouldBe((401, 401, 401));
+        Post(SlowLog, Mark, ("Host", "torc.example"), ("X-Forwarded-For", "192.0.2.1"),
+            Login("default:long-password"))
+            .Text.ShouldStartWith("""[{"node":0,"reply":[""");
         client.Text("ACL", "SETUSER", "viewer", "on", ">other-password", "+info").ShouldBe("OK");
         Post(Repair, Mark, Login("viewer:other-password")).Text.ShouldStartWith("""[{"node":0,"error":"NOPERM""");
         client.Text("CONFIG", "SET", "dashboard-commands", "off").ShouldBe("OK");
         Post(SlowLog, Mark, Login("default:long-password")).Code.ShouldBe(403);
 
-        File.ReadAllText($"/proc/{cluster[0].Process.Id}/maps").ShouldNotContain("OpenTelemetry", customMessage: "a node without a collector has loaded the library");
+        File.ReadAllText($"/proc/{cluster[0].Process.Id}/maps")
+            .ShouldNotContain("OpenTelemetry", customMessage: "a node without a collector has loaded the library");
     }
 
     [SystemFact]
@@ -74,7 +83,7 @@ public sealed class DashboardRouteTests : IDisposable
         PostData(Data("SET app:1 new", expected: "stale"), Mark).Text.ShouldContain("changed");
         client.Text("GET", "app:1").ShouldBe("old");
 
-        // Without MULTI, the command must not run by itself.
+        // This user may not run MULTI, and the command must not run outside the transaction instead.
         client.Text("ACL", "SETUSER", "app", "on", ">app-password", "~app:*", "+get", "+set", "+watch").ShouldBe("OK");
         client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
         PostData(get, Mark).Code.ShouldBe(401);
@@ -105,16 +114,25 @@ public sealed class DashboardRouteTests : IDisposable
     {
         using var files = new CertificateSet();
         using var directory = new TemporaryDirectory();
-        File.WriteAllLines(directory.Sub("users"), ["user default off", $"user {CertificateSet.ClientName} on +slowlog|get", "user db1 on >long-password +@all"]);
+        File.WriteAllLines(
+            directory.Sub("users"),
+            ["user default off", $"user {CertificateSet.ClientName} on +slowlog|get",
+            "user db1 on >long-password +@all"]);
         using TorcCluster cluster = TorcCluster.Start(
-            1, [$"--aclfile={directory.Sub("users")}", "--tls-clients=required", "--tls-auth-clients=yes", "--tls-http=optional", "--tls-auth-http=optional", "--tls-auth-clients-user=CN", .. files.NodeOptions(0)]);
+            1, [$"--aclfile={directory.Sub("users")}", "--tls-clients=required",
+                "--tls-auth-clients=yes", "--tls-http=optional", "--tls-auth-http=optional",
+                "--tls-auth-clients-user=CN", .. files.NodeOptions(0)]);
 
         LogIn("--cert", files.ClientCertificate, "--key", files.ClientKey).ShouldBe("""{"user":"billing","isGuest":false,"may":["slowlog|get"]}""");
         LogIn("--cert", files.CertificateOf(1), "--key", files.KeyOf(1)).ShouldBe("Log in first.\n");
         LogIn("--user", "db1:long-password").ShouldContain("requires a client certificate");
 
         string LogIn(params string[] proof) =>
-            Tool.Run("curl", ["-sS", "--noproxy", "*", "-X", "POST", "-H", "Torc-Dashboard: 1", "--cacert", files.Authority, .. proof, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"]).ShouldSucceed().Output;
+            Tool.Run(
+                "curl",
+                ["-sS", "--noproxy", "*", "-X", "POST", "-H", "Torc-Dashboard: 1", "--cacert", files.Authority,
+                .. proof, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"])
+                .ShouldSucceed().Output;
     }
 
     [SystemFact]

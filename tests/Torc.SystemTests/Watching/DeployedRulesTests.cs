@@ -7,7 +7,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Watching;
 
-/// <summary>What <c>deploy/prometheus</c> and <c>deploy/grafana</c> hold.</summary>
+/// <summary>Tests the alert rules in <c>deploy/prometheus</c> and the dashboard in <c>deploy/grafana</c>.</summary>
 public sealed class DeployedRulesTests
 {
     private static readonly string Deploy = Checkout.Sub("deploy");
@@ -29,7 +29,12 @@ public sealed class DeployedRulesTests
     {
         var rules = JsonElement.Parse(Dashboard).GetProperty("panels").EnumerateArray().Where(static panel => panel.GetProperty("type").GetString() != "row")
             .SelectMany(static panel => panel.GetProperty("targets").EnumerateArray())
-            .Select(static (target, place) => new { record = $"query{place}", expr = target.GetProperty("expr").GetString()!.Replace("$__rate_interval", "1m", StringComparison.Ordinal) }).ToArray();
+            .Select(static (target, place) => new
+            {
+                record = $"query{place}",
+                expr = target.GetProperty("expr").GetString()!
+                    .Replace("$__rate_interval", "1m", StringComparison.Ordinal)
+            }).ToArray();
         using var directory = new TemporaryDirectory();
         File.WriteAllText(directory.Sub("queries.json"), JsonSerializer.Serialize(new { groups = new[] { new { name = "grafana", rules } } }));
         Tool.Run("promtool", "check", "rules", directory.Sub("queries.json")).ShouldSucceed().Output.ShouldMatch(@"SUCCESS: [1-9]\d rules");
@@ -46,7 +51,7 @@ public sealed class DeployedRulesTests
         string page = "";
         Wait.Until("the node to have measured its load", () => (page = cluster[0].Get("/metrics")).Contains("torc_load_share{", StringComparison.Ordinal));
 
-        // A family of peers or data centres has no sample on a node that is alone.
+        // Metrics per peer or per data center have no samples on a single node, so read the TYPE lines too.
         string[] known = [.. Found(page, @"(?m)^# TYPE (\w+) (?:gauge|counter)"), .. Found(page, @"(?m)^(\w+)")];
         string[] named = Found(Alerts + Dashboard, @"\b((?:torc|process|dotnet)_\w+)");
         named.Length.ShouldBeGreaterThan(20);
@@ -55,5 +60,6 @@ public sealed class DeployedRulesTests
         Tool.RunWithInput(page, "promtool", "check", "metrics").Errors.ShouldNotContain("error");
     }
 
-    private static string[] Found(string text, string pattern) => [.. Regex.Matches(text, pattern).Select(static match => match.Groups[1].Value).Distinct().Order()];
+    private static string[] Found(string text, string pattern) =>
+        [.. Regex.Matches(text, pattern).Select(static match => match.Groups[1].Value).Distinct().Order()];
 }

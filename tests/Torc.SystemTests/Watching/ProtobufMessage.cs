@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Torc.SystemTests.Watching;
 
-/// <summary>A message of Protocol Buffers, read without its schema: fields by their numbers.</summary>
+/// <summary>A Protocol Buffers message that is parsed without a schema, so fields are accessed by number.</summary>
 internal sealed class ProtobufMessage
 {
     private readonly List<(int Field, ulong Number, byte[] Bytes)> _fields = [];
@@ -32,7 +32,8 @@ internal sealed class ProtobufMessage
 
     internal string Text(int field) => Encoding.UTF8.GetString(_fields.Find(found => found.Field == field).Bytes ?? []);
 
-    internal IEnumerable<ProtobufMessage> All(int field) => _fields.Where(found => found.Field == field).Select(static found => new ProtobufMessage(found.Bytes));
+    internal IEnumerable<ProtobufMessage> All(int field) =>
+        _fields.Where(found => found.Field == field).Select(static found => new ProtobufMessage(found.Bytes));
 
     private static ulong Varint(ref ReadOnlySpan<byte> bytes)
     {

@@ -11,10 +11,13 @@ namespace Torc.SystemTests.Watching;
 
 internal sealed record CollectedSpan(string Name, ulong Nanoseconds, Dictionary<string, string> Attributes);
 
-/// <param name="Type">gauge, counter (a monotonic sum) or sum.</param>
+/// <param name="Type"><c>gauge</c>, <c>counter</c> (a monotonic sum) or <c>sum</c>.</param>
 internal sealed record CollectedPoint(string Name, string Type, Dictionary<string, string> Attributes, double Value);
 
-/// <summary>Takes OTLP on loopback, over HTTP or gRPC. The numbers of fields are those of opentelemetry-proto 1.</summary>
+/// <summary>
+/// An OTLP collector that listens on loopback, over HTTP or gRPC. The field numbers come from version 1 of
+/// opentelemetry-proto.
+/// </summary>
 internal sealed class StandInCollector : IAsyncDisposable
 {
     private const int GrpcHeadBytes = 5;
@@ -25,7 +28,9 @@ internal sealed class StandInCollector : IAsyncDisposable
     {
         _isGrpc = isGrpc;
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, Port, options => options.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(
+            IPAddress.Loopback, Port,
+            options => options.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
         _web = builder.Build();
         _web.Run(Take);
     }
@@ -36,12 +41,12 @@ internal sealed class StandInCollector : IAsyncDisposable
 
     internal ConcurrentQueue<CollectedSpan> Spans { get; } = new();
 
-    /// <summary>Of the last export.</summary>
+    /// <summary>The metric data points of the latest export.</summary>
     internal CollectedPoint[] Points { get; private set; } = [];
 
     internal Dictionary<string, string> Resource { get; private set; } = [];
 
-    /// <summary>The header <c>X-Key</c> of each request, and its bytes as letters.</summary>
+    /// <summary>The <c>X-Key</c> header of each request, and its body decoded as Latin-1.</summary>
     internal ConcurrentQueue<(string Key, string Body)> Requests { get; } = new();
 
     internal Task Start() => _web.StartAsync();
@@ -77,7 +82,11 @@ internal sealed class StandInCollector : IAsyncDisposable
         return data.All(1).Select(point => new CollectedPoint(metric.Text(1), type, Attributes(point, 7), BitConverter.UInt64BitsToDouble(point.Number(4))));
     }
 
-    /// <summary>Values are strings, or else booleans or integers, as numbers.</summary>
+    /// <summary>Reads a list of attributes. Boolean and integer values are returned as decimal strings.</summary>
     private static Dictionary<string, string> Attributes(ProtobufMessage message, int field) =>
-        message.All(field).ToDictionary(static pair => pair.Text(1), static pair => pair.All(2).Select(static value => value.Has(1) ? value.Text(1) : $"{value.Number(value.Has(2) ? 2 : 3)}").Single());
+        message.All(field).ToDictionary(
+            static pair => pair.Text(1),
+            static pair => pair.All(2)
+            .Select(static value => value.Has(1) ? value.Text(1) : $"{value.Number(value.Has(2) ? 2 : 3)}")
+            .Single());
 }

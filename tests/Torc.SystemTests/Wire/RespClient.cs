@@ -7,8 +7,8 @@ using Torc.Protocols.Resp;
 namespace Torc.SystemTests.Wire;
 
 /// <summary>
-/// A connection that shows each byte and each reply, for tests that the real clients are too polite for. It blocks;
-/// every read and write is bounded.
+/// A blocking RESP connection with access to every byte and reply, for tests that do things that a client library would
+/// not allow. Every read and write has a timeout.
 /// </summary>
 internal sealed class RespClient : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class RespClient : IDisposable
         }
     }
 
-    /// <summary>False when nobody listens there, or the listener closes at this moment.</summary>
+    /// <summary>Returns false if nothing listens on the port, or if the listener closes during the attempt.</summary>
     internal static bool TryConnect(int port, [NotNullWhen(true)] out RespClient? client)
     {
         client = null;
@@ -52,7 +52,7 @@ internal sealed class RespClient : IDisposable
 
     internal Socket Socket => _socket;
 
-    /// <summary>One command and its reply.</summary>
+    /// <summary>Sends a command and returns its reply.</summary>
     internal RespValue Call(params ReadOnlySpan<string> arguments)
     {
         Append(arguments);
@@ -60,7 +60,7 @@ internal sealed class RespClient : IDisposable
         return ReadReply();
     }
 
-    /// <summary>A command whose only argument is a key of any bytes.</summary>
+    /// <summary>Sends a command whose only argument is a binary key, and returns its reply.</summary>
     internal RespValue CallWithKey(string command, ReadOnlySpan<byte> key)
     {
         _output.ArrayHeader(2);
@@ -70,7 +70,7 @@ internal sealed class RespClient : IDisposable
         return ReadReply();
     }
 
-    /// <summary>The reply as text; nil is null.</summary>
+    /// <summary>Sends a command and returns its reply as text, or null for a nil reply.</summary>
     internal string? Text(params ReadOnlySpan<string> arguments) => TextOf(Call(arguments));
 
     internal static string? TextOf(RespValue reply) => reply.Kind switch
@@ -82,7 +82,7 @@ internal sealed class RespClient : IDisposable
 
     internal static bool IsError(RespValue reply) => reply.Kind is RespKind.Error or RespKind.BulkError;
 
-    /// <summary>Adds a command to what the next <see cref="Flush"/> sends.</summary>
+    /// <summary>Buffers a command until the next <see cref="Flush"/>.</summary>
     internal void Append(params ReadOnlySpan<string> arguments)
     {
         Line('*', arguments.Length);
@@ -113,7 +113,9 @@ internal sealed class RespClient : IDisposable
             bytes = bytes[_socket.Send(bytes)..];
     }
 
-    /// <summary>The next reply. Throws <see cref="EndOfStreamException"/> when the node closed the connection.</summary>
+    /// <summary>
+    /// Reads the next reply. Throws <see cref="EndOfStreamException"/> if the node closed the connection.
+    /// </summary>
     internal RespValue ReadReply()
     {
         while (true)
@@ -132,7 +134,7 @@ internal sealed class RespClient : IDisposable
         }
     }
 
-    /// <summary>True when the node closed the connection and nothing more is to be read.</summary>
+    /// <summary>Returns true if the node closed the connection and no reply is left to read.</summary>
     internal bool IsClosedByNode()
     {
         try

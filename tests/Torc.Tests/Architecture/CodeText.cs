@@ -3,8 +3,8 @@ using System.Text;
 namespace Torc.Tests.Architecture;
 
 /// <summary>
-/// Just enough of a C# lexer to look at structure: blanks out comments and literals, keeping line breaks and the code
-/// within interpolation holes as blanks too, so that braces and words that remain are code.
+/// A minimal C# lexer for the structure tests. It replaces comments and literals, including the expressions in
+/// interpolated strings, with spaces, and keeps line breaks. Every brace and word that remains is code.
 /// </summary>
 internal sealed class CodeText
 {

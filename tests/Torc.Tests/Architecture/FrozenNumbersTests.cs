@@ -5,7 +5,7 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Architecture;
 
-/// <summary>Numbers that are on disks and wires: changing one makes old data unreadable.</summary>
+/// <summary>Constants that are stored on disk or sent between nodes. Changing one makes old data unreadable.</summary>
 public sealed class FrozenNumbersTests
 {
     [Fact]

@@ -29,7 +29,7 @@ public sealed class LayerTests
         ["Spooling"] = ["Cells"],
         ["Replication"] = ["Clocks"],
         ["Maps"] = ["Feeds", "Replication"],
-        ["Feeds"] = ["Cells", "Clocks", "Maps"], // a map holds its feeds, whose keys have slots
+        ["Feeds"] = ["Cells", "Clocks", "Maps"], // a cycle: the cluster map lists feeds, and feed keys use slots
         ["Placement"] = ["Maps"],
         ["Changes"] = ["Maps", "Placement", "Replication"],
         ["Membership"] = ["Changes", "Maps", "Placement"],
@@ -49,7 +49,10 @@ public sealed class LayerTests
         ["Mapping"] = ["Compiling", "Library", "Values"],
     };
 
-    /// <summary>A definition holds its filter, an expression of aggregates, and the paths of its fields; both refuse with its exception.</summary>
+    /// <summary>
+    /// Definitions forms cycles with Aggregates and Documents. An index definition contains a filter expression
+    /// (Aggregates) and field paths (Documents), and both folders throw the exception declared in Definitions.
+    /// </summary>
     private static readonly Dictionary<string, string[]> SearchFolders = new()
     {
         ["Tables"] = [],
@@ -90,7 +93,9 @@ public sealed class LayerTests
             .Where(name => name.StartsWith("Torc", StringComparison.OrdinalIgnoreCase))
             .ShouldBeSubsetOf(Layers[layer]);
 
-    /// <summary>Read from what was compiled, so that a suppressed warning of the analyzer is found too.</summary>
+    /// <summary>
+    /// Inspects the compiled assembly, so that suppressing the analyzer's warning does not hide a use.
+    /// </summary>
     [Theory]
     [MemberData(nameof(LayerNames))]
     public void A_layer_below_Server_uses_no_banned_type(string layer)

@@ -10,13 +10,13 @@ public sealed class NodeLayerTests
 {
     private const string Project = "src/Torc.Node/";
 
-    /// <summary>From the bottom to the top.</summary>
+    /// <summary>The layers, from lowest to highest.</summary>
     private static readonly List<string> Layers = ["Cluster", "Replication", "Clients"];
 
     /// <summary>The files that still refer to a higher layer. This list may only shrink.</summary>
     private static readonly string[] Exceptions =
     [
-        // A request remembers the connection that waits for it, and a spec has the handlers of both layers.
+        // A request refers to the connection that waits for it, and a command spec has handlers of both layers.
         "Replication/Contracts/CommandSpec.cs",
         "Replication/Contracts/CommandTable.cs",
         "Replication/Contracts/Request.cs",
@@ -26,7 +26,7 @@ public sealed class NodeLayerTests
         "Replication/HotKeys/Coalescing/KeyLane.cs",
         "Replication/Operations/ForwardOperation.cs",
 
-        // These hold both ends of an internal command.
+        // These contain both the sending and the receiving side of an internal command.
         "Replication/Chunks/ChunkCommand.cs",
         "Replication/Chunks/LongGet.cs",
         "Replication/Operations/ScanOperation.cs",

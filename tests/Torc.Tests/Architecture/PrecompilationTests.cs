@@ -10,7 +10,9 @@ public sealed class PrecompilationTests
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance
         | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-    /// <summary>The precompiler skips methods that pass one; see <see cref="Unsigned128"/>.</summary>
+    /// <summary>
+    /// The precompiler skips methods that pass a UInt128 or an Int128; see <see cref="Unsigned128"/>.
+    /// </summary>
     [Theory]
     [InlineData(typeof(ShardStore), "Torc.Storage")]
     [InlineData(typeof(Shard), "Torc.Node.Replication")]

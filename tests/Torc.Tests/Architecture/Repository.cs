@@ -25,6 +25,6 @@ internal static class Repository
             if (File.Exists(Path.Combine(at.FullName, "Torc.slnx")))
                 return at.FullName;
         }
-        throw new InvalidOperationException("Torc.slnx is above none of the test's folders");
+        throw new InvalidOperationException("Torc.slnx was not found in any parent of the test directory");
     }
 }

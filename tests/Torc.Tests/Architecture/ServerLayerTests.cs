@@ -10,7 +10,7 @@ public sealed class ServerLayerTests
 {
     private const string Project = "src/Torc.Server/";
 
-    /// <summary>From the bottom to the top.</summary>
+    /// <summary>The layers, from lowest to highest.</summary>
     private static readonly List<string> Layers = ["Platform", "Hosting", "Services", "Cli"];
 
     private static readonly Regex Declaration = new(
@@ -106,8 +106,8 @@ public sealed class ServerLayerTests
     private sealed record Reference(SourceFile File, string Folder)
     {
         /// <summary>
-        /// The two sides as children of their closest common folder. The files directly in that folder count as
-        /// one more child, named <c>.</c>.
+        /// The reference as an edge between two children of the closest folder that contains both its source and its
+        /// target. The files directly in that folder count as one more child, named <c>.</c>.
         /// </summary>
         public (string From, string To) Edge
         {

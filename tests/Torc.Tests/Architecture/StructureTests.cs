@@ -7,7 +7,7 @@ public sealed class StructureTests
     private static readonly Regex Namespace = new(@"^namespace\s+([\w.]+)\s*[;{]", RegexOptions.Multiline | RegexOptions.CultureInvariant);
     private static readonly Regex Partial = new(@"\bpartial\s+(?:class|struct|record|interface)\s+(?:struct\s+|class\s+)?(\w+)", RegexOptions.CultureInvariant);
 
-    /// <summary>What asks for a partial type because a generator writes the other part.</summary>
+    /// <summary>The attributes that require a partial type, because a source generator writes the other part.</summary>
     private static readonly string[] Generators = ["[LibraryImport", "[LoggerMessage", "[GeneratedRegex", "[JsonSerializable"];
 
     [Fact]

@@ -27,13 +27,13 @@ public sealed class ByteBlocksTests
             foreach (byte each in taken.WrittenSpan)
             {
                 if (each != twin.Dequeue())
-                    throw new InvalidOperationException($"seed {seed}, round {round}: a byte that was not the next");
+                    throw new InvalidOperationException($"seed {seed}, round {round}: a byte is out of order");
             }
             blocks.Length.ShouldBe(twin.Count);
         }
     }
 
-    /// <summary>Tests that run beside it use the same pool, so the best round counts.</summary>
+    /// <summary>Uses the round that allocated least, because concurrent tests share the buffer pool.</summary>
     [Fact]
     public void Megabytes_that_come_and_go_make_no_garbage()
     {

@@ -2,7 +2,7 @@ using Torc.Base;
 
 namespace Torc.Tests.Base;
 
-/// <summary>A seed of the simulator must mean the same run for ever: the sequence is frozen.</summary>
+/// <summary>The random sequence is frozen, because a simulator seed must always reproduce the same run.</summary>
 public sealed class SeededRandomTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using Torc.Base;
 
 namespace Torc.Tests.Base;
 
-/// <summary>Hashes are persisted and sent: these numbers never change. They were computed by another implementation.</summary>
+/// <summary>
+/// Hashes are stored on disk and sent between nodes, so they must never change. The expected values were computed with
+/// an independent implementation.
+/// </summary>
 public sealed class StableHashTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using Torc.Benchmarks.Baselines;
 
 namespace Torc.Tests.Benchmarks;
 
-/// <summary>What counts as slower, and what is noise.</summary>
+/// <summary>Tests how the comparison with a benchmark baseline distinguishes regressions from noise.</summary>
 public sealed class ComparisonTests
 {
     [Theory]
@@ -10,10 +10,10 @@ public sealed class ComparisonTests
     [InlineData(100, 1, 117, 1, Change.Slower)]
     [InlineData(100, 1, 90, 1, Change.Same)]
     [InlineData(100, 1, 80, 1, Change.Faster)]
-    [InlineData(100, 5, 130, 6.5, Change.Same)] // three times 5 and 5 percent
+    [InlineData(100, 5, 130, 6.5, Change.Same)] // the tolerance is 3 x (5% + 5%) = 30%
     [InlineData(100, 5, 132, 6.5, Change.Slower)]
     [InlineData(100, 90, 149, 90, Change.Same)]
-    [InlineData(100, 90, 152, 90, Change.Slower)] // so noisy that everything would pass
+    [InlineData(100, 90, 152, 90, Change.Slower)] // the tolerance is capped, or noisy results would always pass
     public void A_time_counts_as_changed_beyond_the_noise(double then, double thenSpread, double now, double nowSpread, Change expected) =>
         Compare([new("A", then, thenSpread, 0)], [new("A", now, nowSpread, 0)]).Change.ShouldBe(expected);
 

@@ -19,7 +19,10 @@ public sealed class BusyScriptTests
     private LoopCluster _cluster = null!;
     private Session _other = null!;
 
-    /// <summary>It does not coordinate the empty key, so each pause of a script is a round trip.</summary>
+    /// <summary>
+    /// The node that runs the script. It is not the coordinator of the empty key, through which a paused script
+    /// resumes, so each pause takes a round trip and the test can advance the script step by step.
+    /// </summary>
     private LoopNode Node => _cluster[_cluster[0].ReplicasOf("")[1]];
 
     private LoopNode Peer => _cluster[_cluster[0].ReplicasOf("")[0]];
@@ -71,7 +74,7 @@ public sealed class BusyScriptTests
         Ask("PING").ShouldBe("+PONG");
     }
 
-    /// <summary>Returns when the script has run for 40 ms.</summary>
+    /// <summary>Starts a cluster and the script, and returns when the script has run for 40 ms.</summary>
     private void Start(int thresholdMs, params string[] command)
     {
         var options = new NodeOptions { Families = new CommandOptions { BusyThresholdMs = thresholdMs } };

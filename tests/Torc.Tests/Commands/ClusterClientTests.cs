@@ -6,10 +6,13 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>What a cluster client is shown is a cluster that Redis could be; on the port for them nodes speak for the slots of which they are master.</summary>
+/// <summary>
+/// Tests that Redis Cluster clients see a topology that is valid for Redis. On the port for cluster clients, each node
+/// answers only for the slots for which it is presented as the master.
+/// </summary>
 public class ClusterClientTests
 {
-    private const int SettleMs = 4_000; // longer than nodes wait before they redirect
+    private const int SettleMs = 4_000; // longer than the delay before nodes start to send redirects
 
     [Theory]
     [InlineData(false, -1)]
@@ -30,7 +33,8 @@ public class ClusterClientTests
             string[] slots = [.. Ask(node, "CLUSTER", "SLOTS").Items.Select(static range =>
             {
                 range.Items.Count.ShouldBe(3, "first, last, master");
-                return $"{range.Items[0].Integer}-{range.Items[1].Integer} {range.Items[2].Items[2].Text} {range.Items[2].Items[0].Text}:{range.Items[2].Items[1].Integer}";
+                return $"{range.Items[0].Integer}-{range.Items[1].Integer} {range.Items[2].Items[2].Text} "
+                    + $"{range.Items[2].Items[0].Text}:{range.Items[2].Items[1].Integer}";
             })];
             string[] shards = [.. Ask(node, "CLUSTER", "SHARDS").Items.SelectMany(static shard =>
             {
@@ -39,7 +43,8 @@ public class ClusterClientTests
                 string[] ranges = [.. shard.Items[1].Items.Chunk(2).Select(static range => $"{range[0].Integer}-{range[1].Integer}")];
                 return ranges.Select(range => $"{range} {master.Items[1].Text} {master.Items[5].Text}:{master.Items[3].Integer}");
             })];
-            string[][] lines = [.. Ask(node, "CLUSTER", "NODES").Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' '))];
+            string[][] lines = [.. Ask(node, "CLUSTER", "NODES").Text
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' '))];
             string[] nodes = [.. lines.SelectMany(static line => line[8..].Select(range => $"{range} {line[0]} {line[1].Split('@')[0]}"))];
             shards.Order().ShouldBe(slots.Order());
             nodes.Order().ShouldBe(slots.Order());
@@ -77,7 +82,10 @@ public class ClusterClientTests
             scanned.AddRange(Scan(node));
             size += Ask(node, "DBSIZE").Integer;
             string keyspace = Ask(node, "INFO", "keyspace").Text;
-            counted += long.Parse(keyspace[(keyspace.IndexOf('=', StringComparison.Ordinal) + 1)..keyspace.IndexOf(',', StringComparison.Ordinal)], CultureInfo.InvariantCulture);
+            counted += long.Parse(
+                keyspace[(keyspace.IndexOf('=', StringComparison.Ordinal) + 1)
+                ..keyspace.IndexOf(',', StringComparison.Ordinal)],
+                CultureInfo.InvariantCulture);
         }
         (size, counted).ShouldBe((200, 200));
         keys.Order().ShouldBe(all);
@@ -91,7 +99,10 @@ public class ClusterClientTests
         cluster[1].Call("DBSIZE").ShouldBe($":{200 - first}");
     }
 
-    /// <summary>Node 0 passes itself over, and the others have yet to hear of it: nobody takes itself for the master of what was node 0's.</summary>
+    /// <summary>
+    /// Node 0 is stopping and no longer presents itself as a master, but the other nodes do not know yet. No node
+    /// therefore considers itself the master of node 0's slots.
+    /// </summary>
     [Fact]
     public void Flushall_through_all_masters_leaves_nothing_also_while_they_disagree()
     {
@@ -107,7 +118,8 @@ public class ClusterClientTests
         cluster[0].ControlTurn((control, outbox) => control.BeginStopping(cluster.Now, outbox));
         cluster.Lose(0, 1);
         cluster.Lose(0, 2);
-        Enumerable.Range(0, 3).Sum(node => Ask(cluster[node], "DBSIZE").Integer).ShouldBeLessThan(200, "they disagree");
+        Enumerable.Range(0, 3).Sum(node => Ask(cluster[node], "DBSIZE").Integer)
+            .ShouldBeLessThan(200, "some slots have no master");
         for (int node = 0; node < 3; node++)
             cluster[node].Call("FLUSHALL").ShouldBe("+OK");
         cluster[1].Reconnect();
@@ -137,7 +149,7 @@ public class ClusterClientTests
         cluster[0].Reconnect(isOfCluster: true);
         string[] others = [.. Enumerable.Range(0, 100).Select(static i => $"{{{i}}}").Where(key => MasterOf(cluster[0], key) != 0)];
         string key = others[0];
-        cluster[0].Call("SET", key, "v").ShouldBe("+OK", "the others may not see the same yet");
+        cluster[0].Call("SET", key, "v").ShouldBe("+OK", "no redirects until the topology has settled");
         cluster.Elapse(SettleMs);
         string moved = $"-MOVED {Slots.Of(Encoding.ASCII.GetBytes(key))} 127.0.0.1:{16379 + MasterOf(cluster[0], key)}";
         cluster[0].Call("GET", key).ShouldBe(moved);
@@ -151,7 +163,7 @@ public class ClusterClientTests
         cluster[0].Call("GET", key).ShouldBe("$1 v");
     }
 
-    /// <summary>Links that carry nothing one way make nodes disagree for as long as they last about who is up.</summary>
+    /// <summary>While a link is broken in only one direction, the nodes disagree about which nodes are up.</summary>
     [Fact]
     public void Nodes_that_disagree_send_no_client_in_circles()
     {
@@ -174,7 +186,9 @@ public class ClusterClientTests
             for (int i = 0; i < 40; i++)
             {
                 int at = random.Below(nodes), hops = 0;
-                for (string reply = cluster[at].Send("GET", $"key:{i}"); reply.StartsWith("-MOVED", StringComparison.Ordinal); reply = cluster[at].Send("GET", $"key:{i}"))
+                for (string reply = cluster[at].Send("GET", $"key:{i}");
+                    reply.StartsWith("-MOVED", StringComparison.Ordinal);
+                    reply = cluster[at].Send("GET", $"key:{i}"))
                 {
                     at = int.Parse(reply[(reply.LastIndexOf(':') + 1)..], CultureInfo.InvariantCulture) - 16379;
                     (++hops).ShouldBeLessThan(3, $"seed {seed}, round {round}, key:{i}: {reply}");
@@ -242,7 +256,10 @@ public class ClusterClientTests
             cluster[0].Call(accepted).ShouldBe("+OK");
     }
 
-    /// <summary>StackExchange.Redis asks so. It takes the cluster for one server then, and would send commands to all nodes that it hears of in turn.</summary>
+    /// <summary>
+    /// StackExchange.Redis sends CONFIG GET databases, and assumes a standalone server if there are several. It would
+    /// then send commands round-robin to every node that it discovers.
+    /// </summary>
     [Fact]
     public void Who_was_told_of_several_databases_is_shown_one_server()
     {
@@ -293,7 +310,7 @@ public class ClusterClientTests
     public void A_node_without_a_port_for_cluster_clients_is_listed_with_its_port()
     {
         var cluster = new LoopCluster(3);
-        cluster[0].Node.ClusterPorts.Hear(2, 0); // as from a node of the first version
+        cluster[0].Node.ClusterPorts.Hear(2, 0); // 0 means no cluster port, as in Torc's first release
         cluster.Elapse(200);
         Ask(cluster[0], "CLUSTER", "NODES").Text.ShouldContain("127.0.0.1:6381@7003 master");
     }
@@ -320,7 +337,9 @@ public class ClusterClientTests
 
     private static int First(string range) => int.Parse(range[..range.IndexOf('-', StringComparison.Ordinal)], CultureInfo.InvariantCulture);
 
-    private static int Last(string range) => int.Parse(range[(range.IndexOf('-', StringComparison.Ordinal) + 1)..range.IndexOf(' ', StringComparison.Ordinal)], CultureInfo.InvariantCulture);
+    private static int Last(string range) => int.Parse(
+        range[(range.IndexOf('-', StringComparison.Ordinal) + 1)..range.IndexOf(' ', StringComparison.Ordinal)],
+        CultureInfo.InvariantCulture);
 
     private static RespValue Ask(LoopNode node, params string[] command)
     {

@@ -3,7 +3,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>What a cluster adds to the commands of collections, beyond the conversations that show their replies.</summary>
+/// <summary>
+/// Tests the behavior of collection commands in a cluster. The golden files in <c>testdata/commands</c> cover their
+/// replies.
+/// </summary>
 public sealed class CollectionTests
 {
     [Fact]

@@ -23,7 +23,8 @@ public sealed class CommandsPageTests
     private static string Page()
     {
         Dictionary<string, string[]> ofRedis = File.ReadLines(Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "redis-commands.txt"))
-            .Where(static line => line[0] != '#').Select(static line => line.Split(": ")).ToDictionary(static line => line[0], static line => line[1].Split(' '));
+            .Where(static line => line[0] != '#').Select(static line => line.Split(": "))
+            .ToDictionary(static line => line[0], static line => line[1].Split(' '));
         CommandSpec[] all = [.. Table.All.Where(static spec => !spec.Has(CommandFlags.Internal))];
         string[] known = [.. ofRedis.Values.SelectMany(static names => names)];
         var page = new StringBuilder();
@@ -56,7 +57,11 @@ public sealed class CommandsPageTests
     {
         if (specs.Length > 0)
             page.Append("\n| Command | Description |\n| --- | --- |\n");
-        foreach (CommandSpec spec in specs.SelectMany(static spec => spec.Subcommands.Count > 0 ? spec.Subcommands.Where(static one => !one.Name.EndsWith("|help", StringComparison.Ordinal)) : [spec]))
-            page.Append($"| `{$"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd().Replace("|", "\\|")}` | {spec.Summary.Replace("|", "\\|")} |\n");
+        foreach (CommandSpec spec in specs.SelectMany(static spec => spec.Subcommands.Count > 0
+            ? spec.Subcommands.Where(static one => !one.Name.EndsWith("|help", StringComparison.Ordinal))
+            : [spec]))
+            page.Append(
+                $"| `{$"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd().Replace("|", "\\|")}`"
+                + $" | {spec.Summary.Replace("|", "\\|")} |\n");
     }
 }

@@ -7,15 +7,19 @@ using Torc.Tests.Node;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// A golden conversation: <c>&gt; COMMAND "argument\x00"</c> lines, each followed by the reply that is expected, one value a line, what is
-/// inside of an aggregate indented. <c>@elapse ms</c> lets time pass, <c>@password word</c> (first) configures one. Lines with # are kept.
-/// <c>@compatibility valkey</c> selects that dialect.
+/// Runs a golden conversation, which is a text file of commands and their expected replies.
+/// Each <c>&gt; COMMAND "argument\x00"</c> line is followed by its reply, with one value per line and the elements of
+/// aggregates indented. Lines that start with # are comments, and are preserved.
+/// <c>@elapse ms</c> advances the clock, <c>@password word</c> (on the first line) sets a password, and
+/// <c>@compatibility valkey</c> selects the Valkey dialect.
 /// </summary>
 internal static class Conversation
 {
     private const string PasswordDirective = "@password ";
 
-    /// <summary>Runs the commands of a conversation against a cluster and gives the conversation with the replies that came.</summary>
+    /// <summary>
+    /// Runs the commands against a new cluster, and returns the conversation with the actual replies.
+    /// </summary>
     public static string Run(string text, int nodes)
     {
         string[] lines = text.Split('\n');
@@ -79,7 +83,7 @@ internal static class Conversation
         while (!rest.IsEmpty)
         {
             ReplyOutcome outcome = reader.Read(ref rest, out RespValue? value, out RespError? error);
-            outcome.ShouldBe(ReplyOutcome.Reply, error?.Message ?? "a reply that does not end");
+            outcome.ShouldBe(ReplyOutcome.Reply, error?.Message ?? "the reply is incomplete");
             Show(value!, "", to);
         }
         if (reply.Length == 0)

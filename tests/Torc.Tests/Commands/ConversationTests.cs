@@ -3,9 +3,10 @@ using System.Runtime.CompilerServices;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// Every command and its errors, in conversations that are read in the diff: TORC_REWRITE_GOLDEN=1 writes them anew. Each is held
-/// with a single node, and with the last of three, which has to forward; the replies are the same. Where Redis has the command, they
-/// were compared with those of redis-server 7.0.
+/// Tests every command and its errors against the golden files in <c>testdata/commands</c>. Set TORC_REWRITE_GOLDEN=1
+/// to regenerate them, and review the diff. Each file runs on a single node and on the last of three nodes, which has
+/// to forward requests, and must get the same replies. The replies of commands that Redis has were compared with
+/// redis-server 7.0.
 /// </summary>
 public class ConversationTests
 {
@@ -38,7 +39,9 @@ public class ConversationTests
             FirstDifference(expected.Split('\n'), told.Split('\n')).ShouldBeNull();
     }
 
-    /// <summary>Where the texts part, with the command before it; null when they are equal.</summary>
+    /// <summary>
+    /// Describes the first line that differs and the command before it, or returns null if the texts are equal.
+    /// </summary>
     private static string? FirstDifference(string[] expected, string[] told)
     {
         string command = "";
@@ -46,7 +49,7 @@ public class ConversationTests
         {
             string wanted = line < expected.Length ? expected[line] : "(end)", came = line < told.Length ? told[line] : "(end)";
             if (wanted != came)
-                return $"line {line + 1}, after {command}: expected {wanted}, came {came}";
+                return $"line {line + 1}, after {command}: expected {wanted}, got {came}";
             command = wanted.StartsWith('>') ? wanted : command;
         }
         return null;

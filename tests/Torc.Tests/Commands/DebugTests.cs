@@ -3,11 +3,15 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>DEBUG, with the replies of redis-server 7.0.</summary>
+/// <summary>Tests the DEBUG command. The expected replies come from redis-server 7.0.</summary>
 public sealed class DebugTests
 {
     [Theory]
-    [InlineData(DebugAccess.No, "-ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")]
+    [InlineData(
+        DebugAccess.No,
+        "-ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it "
+        + "from a local connection, otherwise you need to set this option in the configuration file, and then "
+        + "restart the server.")]
     [InlineData(DebugAccess.Local, "-mine")]
     [InlineData(DebugAccess.Yes, "-mine")]
     public void Who_may_send_it_is_a_setting(DebugAccess access, string reply) =>
@@ -44,7 +48,9 @@ public sealed class DebugTests
         cluster[0].TakeOutput().ShouldBe("");
         cluster.Elapse(200);
         cluster[0].TakeOutput().ShouldBe("+OK +PONG");
-        cluster[0].CallTogether("CLIENT PAUSE 100000 WRITE", "DEBUG SLEEP 0.1").ShouldBe("+OK -ERR DEBUG SLEEP cannot run during a CLIENT PAUSE of writes; wait for the pause to end, or send CLIENT UNPAUSE");
+        cluster[0].CallTogether("CLIENT PAUSE 100000 WRITE", "DEBUG SLEEP 0.1").ShouldBe(
+            "+OK -ERR DEBUG SLEEP cannot run during a CLIENT PAUSE of writes; "
+            + "wait for the pause to end, or send CLIENT UNPAUSE");
     }
 
     [Fact]
@@ -69,7 +75,8 @@ public sealed class DebugTests
         for (int key = 0; key < 5; key++)
         {
             node.Call("SET", $"k{key}", "hello").ShouldBe("+OK");
-            node.Call("DEBUG", "OBJECT", $"k{key}").ShouldMatch(@"^\+Value at:0x[0-9a-f]+ refcount:1 encoding:embstr serializedlength:5 lru:\d+ lru_seconds_idle:0$");
+            node.Call("DEBUG", "OBJECT", $"k{key}").ShouldMatch(
+                @"^\+Value at:0x[0-9a-f]+ refcount:1 encoding:embstr serializedlength:5 lru:\d+ lru_seconds_idle:0$");
         }
         node.Call("DEBUG", "OBJECT", "none").ShouldBe("-ERR no such key");
     }

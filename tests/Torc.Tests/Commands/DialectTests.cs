@@ -7,7 +7,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>The parts of <c>compatibility = valkey</c> that a golden conversation cannot show.</summary>
+/// <summary>Tests the effects of <c>compatibility = valkey</c> that the golden command files cannot show.</summary>
 public sealed class DialectTests
 {
     [Theory]

@@ -62,7 +62,9 @@ public sealed class GlobPatternTests
     private static GlobPattern Compile(string pattern, bool ignoreCase = false) =>
         new(Encoding.ASCII.GetBytes(pattern), ignoreCase);
 
-    /// <summary>Keeps the set of all text positions that the pattern so far can end at.</summary>
+    /// <summary>
+    /// A reference matcher, which tracks every text position at which the pattern read so far can end.
+    /// </summary>
     private static bool Naive(string pattern, string text, bool ignoreCase)
     {
         int[] ends = [0];

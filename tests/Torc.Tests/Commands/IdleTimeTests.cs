@@ -3,7 +3,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>OBJECT IDLETIME: since the key was last used.</summary>
+/// <summary>Tests OBJECT IDLETIME, the time since a key was last accessed.</summary>
 public sealed class IdleTimeTests
 {
     public static TheoryData<int, StorageMode> Clusters => new()
@@ -63,7 +63,10 @@ public sealed class IdleTimeTests
         ExpectIdle(node, "z", 4);
     }
 
-    /// <summary>In seconds, one more or less.</summary>
+    /// <summary>Asserts the key's idle time, with a tolerance of one second.</summary>
     private static void ExpectIdle(LoopNode node, string key, int seconds) =>
-        int.Parse(node.CallPatiently("OBJECT", "IDLETIME", key).AsSpan(1), System.Globalization.CultureInfo.InvariantCulture).ShouldBeInRange(seconds - 1, seconds + 1);
+        int.Parse(
+            node.CallPatiently("OBJECT", "IDLETIME", key).AsSpan(1),
+            System.Globalization.CultureInfo.InvariantCulture)
+            .ShouldBeInRange(seconds - 1, seconds + 1);
 }

@@ -5,7 +5,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>INFO keysizes, and the counters of INFO that follow what happens to keys.</summary>
+/// <summary>Tests INFO keysizes, and the INFO counters of expired, flushed and modified keys.</summary>
 public sealed class KeyStatisticsTests
 {
     [Theory]

@@ -6,12 +6,16 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Commands on collections that are kept in pages, and strings in blocks, beside the same commands on a cluster that keeps all in one piece: every reply is the same.</summary>
+/// <summary>
+/// Runs the same random commands on two clusters, and requires identical replies. One cluster splits large collections
+/// into pages and large strings into blocks, and the other stores every value in one piece.
+/// </summary>
 public sealed class LargeCollectionTests
 {
     private static readonly string[] Reads =
     [
-        "HLEN h", "HGETALL h", "SCARD s", "SMEMBERS s", "ZCARD z", "ZRANGE z 0 -1 WITHSCORES", "ZRANGEBYLEX z - +", "LLEN l", "LRANGE l 0 -1", "TYPE z", "OBJECT ENCODING h", "DUMP h", "DUMP s",
+        "HLEN h", "HGETALL h", "SCARD s", "SMEMBERS s", "ZCARD z", "ZRANGE z 0 -1 WITHSCORES", "ZRANGEBYLEX z - +", "LLEN l",
+            "LRANGE l 0 -1", "TYPE z", "OBJECT ENCODING h", "DUMP h", "DUMP s",
         "DUMP z", "DUMP l", "HSTRLEN h f1", "SINTER s s", "SORT l ALPHA LIMIT 0 5", "ZUNION 1 z", "GEOPOS z m1", "EXISTS h s z l",
     ];
 
@@ -56,7 +60,10 @@ public sealed class LargeCollectionTests
         large[0].Node.Shards[0].Store.Statistics.LargeRows.ShouldBe(1);
     }
 
-    /// <summary>Ids are the numbers of steps. Nothing tells a time, which may differ between two clusters.</summary>
+    /// <summary>
+    /// Returns a random stream command. Entry IDs are step numbers, and no reply contains a time, because times could
+    /// differ between the two clusters.
+    /// </summary>
     internal static string DrawOfStream(SeededRandom random, int step)
     {
         int recent = Math.Max(step - random.Below(300), 0);
@@ -82,9 +89,15 @@ public sealed class LargeCollectionTests
         };
     }
 
-    /// <summary>With a log, rows go into parts and out again as they grow and shrink.</summary>
+    /// <summary>
+    /// Creates a cluster with a low chunking threshold, so that in log mode values switch between chunked and unchunked
+    /// storage as they grow and shrink.
+    /// </summary>
     internal static LoopCluster Make(int nodes, StorageMode mode, LargeCollections? rows) =>
-        new(nodes, partitions: 2, shards: 1, options: new NodeOptions { ChunkedRowBytesMin = 1_200, ChunkBytes = 512 }, storage: new StorageOptions { SegmentBytes = 1 << 18, Mode = mode, LargeRows = rows });
+        new(
+            nodes, partitions: 2, shards: 1,
+            options: new NodeOptions { ChunkedRowBytesMin = 1_200, ChunkBytes = 512 },
+            storage: new StorageOptions { SegmentBytes = 1 << 18, Mode = mode, LargeRows = rows });
 
     internal static string Draw(SeededRandom random, bool grows)
     {

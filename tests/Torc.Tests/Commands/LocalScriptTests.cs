@@ -4,7 +4,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Functions and loaded scripts in two data centers: nodes 0, 2 and 4, and nodes 1, 3 and 5.</summary>
+/// <summary>
+/// Tests the lookup of functions and loaded scripts in two data centers. One has nodes 0, 2 and 4, and the other nodes
+/// 1, 3 and 5.
+/// </summary>
 public sealed class LocalScriptTests
 {
     private static readonly int[] Near = [0, 2, 4], Far = [1, 3, 5];

@@ -4,12 +4,15 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>What the first release answered keeps working while a cluster is still at that release's level.</summary>
+/// <summary>
+/// Tests that the commands of Torc's first release keep working while a cluster is still at that release's cluster
+/// level (feature version).
+/// </summary>
 public sealed class OlderLevelTests
 {
     private const byte FirstReleaseLevel = 3;
 
-    /// <summary>The commands and subcommands that c23edd0 lists.</summary>
+    /// <summary>The commands and subcommands of the first release (commit c23edd0).</summary>
     private const string FirstReleaseCommands = """
         append asking auth client client|getname client|getredir client|help client|id client|info client|kill
         client|list client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking

@@ -10,8 +10,9 @@ using Torc.Tests.Node.Replication.Paging;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// Commands on paged values that are larger than the memory of one command. The expected replies come from a node that
-/// keeps values in one piece, at a cluster level without partial reads.
+/// Tests commands on paged values (stored on disk as trees of pages) that exceed the memory limit of one command. The
+/// expected replies come from a model node, which stores values in one piece and runs at a cluster level that always
+/// reads whole values.
 /// </summary>
 public sealed class PagedCostTests
 {

@@ -8,7 +8,10 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Indexes and jobs read paged values outside of command handlers, and handle their own faults.</summary>
+/// <summary>
+/// Tests queries on paged values, which are stored on disk as trees of pages. Indexes and scatter-gather queries read
+/// such values outside of command handlers, so they must handle page faults themselves.
+/// </summary>
 public sealed class PagedQueryTests
 {
     private const int Keys = 4, Fields = 1_500, Samples = 6_000;
@@ -152,7 +155,9 @@ public sealed class PagedQueryTests
         }
     }
 
-    /// <summary>Creates paged values whose rows are open, but whose pages are only on disk.</summary>
+    /// <summary>
+    /// Starts a cluster with paged values whose metadata is in memory, but whose pages are only on disk.
+    /// </summary>
     private void Start(string query, int nodes, long commandBytes = 32 << 20)
     {
         var paging = new PagingOptions

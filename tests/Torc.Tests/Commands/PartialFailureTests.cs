@@ -2,7 +2,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>What commands over several keys say when replicas are missing: never that nothing happened when something did.</summary>
+/// <summary>
+/// Tests the replies of multi-key commands when replicas are unavailable. An error must never claim that nothing was
+/// written if something may have been.
+/// </summary>
 public class PartialFailureTests
 {
     [Fact]
@@ -21,7 +24,10 @@ public class PartialFailureTests
         cluster[0].Call("INFO").ShouldContain("loading:0");
     }
 
-    /// <summary>One key's replicas are down, those of the other do not answer: the write may have been applied there.</summary>
+    /// <summary>
+    /// One key's replicas are known to be down. The other key's replicas merely do not reply, so they may have applied
+    /// the write.
+    /// </summary>
     [Fact]
     public void A_write_that_may_have_happened_for_one_key_was_not_refused()
     {
@@ -55,7 +61,8 @@ public class PartialFailureTests
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("SET", "source", "old").ShouldBe("+OK");
-        // The rename has read the source and waits for the destination's replicas; then somebody else writes the source.
+        // Another client writes the source while RENAME, which has already read it, waits for the destination's
+        // replicas.
         cluster[0].Send("RENAME", "source", "target").ShouldBe("");
         cluster[1].Send("SET", "source", "new");
         cluster.Run();

@@ -2,7 +2,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Node 0 loads the code, and node 1 calls it between MULTI and EXEC.</summary>
+/// <summary>
+/// Tests the lookup of functions and scripts in transactions. Node 0 loads the code, and node 1 calls it between MULTI
+/// and EXEC.
+/// </summary>
 public sealed class QueuedScriptLookupTests
 {
     private readonly LoopCluster _cluster = new(nodes: 3);

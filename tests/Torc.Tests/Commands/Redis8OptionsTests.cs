@@ -3,7 +3,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Commands and options that an older node would misread wait for cluster level 7.</summary>
+/// <summary>Commands and options that an older node would misinterpret require cluster level 7.</summary>
 public sealed class Redis8OptionsTests
 {
     private static readonly string[] Commands =

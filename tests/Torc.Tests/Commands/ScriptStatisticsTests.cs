@@ -3,10 +3,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>The commands of a script are counted and logged once, however often the script runs.</summary>
+/// <summary>Tests that a script's commands are counted and logged once, however often the script is retried.</summary>
 public sealed class ScriptStatisticsTests
 {
-    /// <summary>Each undeclared key makes the script run again.</summary>
+    /// <summary>Each undeclared key forces a retry of the script.</summary>
     private const string Script = "redis.call('ping') redis.call('incr', 'a') return redis.call('incr', 'b')";
 
     [Theory]

@@ -6,7 +6,9 @@ using Torc.Node.Replication.Paging;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>A process with two clients, some settings and, if asked for, a password.</summary>
+/// <summary>
+/// A fake server process with fixed statistics, two clients, a few settings and an optional password.
+/// </summary>
 internal sealed class ScriptedHost(string? password) : INodeHost
 {
     private static readonly PagingFigures Paged = new()
@@ -46,7 +48,7 @@ internal sealed class ScriptedHost(string? password) : INodeHost
 
     public IReadOnlyDictionary<string, string> Configuration => _configuration;
 
-    /// <summary>Takes whatever has a name here; <c>requirepass</c> is the password.</summary>
+    /// <summary>Accepts any value for a known setting. <c>requirepass</c> sets the password.</summary>
     public string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes)
     {
         foreach ((string name, string value) in wishes)

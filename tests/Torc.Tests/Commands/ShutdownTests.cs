@@ -6,7 +6,7 @@ public sealed class ShutdownTests
 {
     private readonly ScriptedHost _process = new(password: null);
 
-    /// <summary>The errors are those of redis-server 7.0, which does not answer either when it stops.</summary>
+    /// <summary>The errors match redis-server 7.0, which also sends no reply to a successful SHUTDOWN.</summary>
     [Theory]
     [InlineData("SHUTDOWN", "", "SHUTDOWN from 127.0.0.1:1")]
     [InlineData("SHUTDOWN NOSAVE NOW FORCE", "", "SHUTDOWN from 127.0.0.1:1")]

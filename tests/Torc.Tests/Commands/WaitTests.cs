@@ -2,7 +2,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>WAITAOF: the logs that are sure to have a connection's writes on disk, by durability and level.</summary>
+/// <summary>
+/// Tests WAITAOF, which counts the replicas that are guaranteed to have a connection's writes on disk. The count
+/// depends on the durability setting and the write consistency level.
+/// </summary>
 public sealed class WaitTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>KEYS over many keys: only those that match travel, whichever node is asked.</summary>
+/// <summary>Tests that KEYS returns only the matching keys of a large database, on every node.</summary>
 public sealed class WalkTests
 {
     private const int Keys = 3_000;
@@ -28,6 +28,9 @@ public sealed class WalkTests
     private int Found(int node, string pattern)
     {
         string reply = _cluster[node].CallPatiently("KEYS", pattern);
-        return int.Parse(reply.AsSpan(1, reply.Contains(' ', StringComparison.Ordinal) ? reply.IndexOf(' ', StringComparison.Ordinal) - 1 : reply.Length - 1), CultureInfo.InvariantCulture);
+        return int.Parse(
+            reply.AsSpan(1, reply.Contains(' ', StringComparison.Ordinal)
+            ? reply.IndexOf(' ', StringComparison.Ordinal) - 1 : reply.Length - 1),
+            CultureInfo.InvariantCulture);
     }
 }

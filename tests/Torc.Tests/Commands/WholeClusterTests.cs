@@ -5,7 +5,9 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>SCAN, KEYS, DBSIZE, RANDOMKEY and the rest that speak for the whole cluster, whichever node is asked.</summary>
+/// <summary>
+/// Tests SCAN, KEYS, DBSIZE, RANDOMKEY and other commands that cover the whole cluster, whichever node receives them.
+/// </summary>
 public class WholeClusterTests
 {
     [Theory]
@@ -26,17 +28,17 @@ public class WholeClusterTests
         int calls = 0;
         do
         {
-            // Calls of one iteration go to different nodes.
+            // Successive calls of the same scan go to different nodes.
             LoopNode asked = cluster[calls++ % nodes];
             RespValue reply = Parse(asked.CallForBytes(Bytes("SCAN", cursor, "COUNT", count.ToString(CultureInfo.InvariantCulture))));
             reply.IsError.ShouldBeFalse(reply.ToString());
             cursor = reply.Items[0].Text;
             seen.AddRange(reply.Items[1].Items.Select(key => key.Text));
-            calls.ShouldBeLessThan(keys + 1_000, "an iteration without end");
+            calls.ShouldBeLessThan(keys + 1_000, "the scan does not terminate");
             long.Parse(cursor, CultureInfo.InvariantCulture).ShouldBeGreaterThanOrEqualTo(0);
         } while (cursor != "0");
         seen.Order(StringComparer.Ordinal).ShouldBe(Enumerable.Range(0, keys).Select(i => $"key:{i}").Order(StringComparer.Ordinal));
-        // A call does about as much work as it is asked to.
+        // Each call should return roughly COUNT keys.
         if (keys > 0)
             calls.ShouldBeLessThanOrEqualTo(2 * (keys / count + cluster.Partitions + 1));
     }

@@ -15,12 +15,18 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node;
 
-/// <summary>In steady state a GET and a SET allocate nothing below Server, whether or not they are forwarded.</summary>
+/// <summary>
+/// In steady state, GET and SET must allocate nothing in the layers below Torc.Server, whether or not they are
+/// forwarded.
+/// </summary>
 public class AllocationTests
 {
     private const int Rounds = 5_000;
 
-    /// <summary>Enough for a bulk load. A shorter pipeline on a cluster commits as a group, which allocates.</summary>
+    /// <summary>
+    /// Long enough for a pipeline to be treated as a bulk load. On a cluster, a shorter pipeline runs as a transaction,
+    /// which allocates.
+    /// </summary>
     private const int KeysPerBatch = 8;
 
     [Theory]
@@ -55,7 +61,10 @@ public class AllocationTests
         cluster.Session.Node.Metrics.SlowLog.Length.ShouldBe(5);
     }
 
-    /// <summary>At quorum of six replicas in two data centres, one of which is sent each write once and passes it on.</summary>
+    /// <summary>
+    /// The writes go to six replicas in two data centers. The remote data center receives each write once, and relays
+    /// it to its other replicas.
+    /// </summary>
     [Fact]
     public void Nor_do_sets_that_are_relayed()
     {
@@ -97,7 +106,10 @@ public class AllocationTests
         return bytes.Written.ToArray();
     }
 
-    /// <summary>Nodes with one shard each and a client on node 0; frames are handed over in place, and nothing is allocated for it.</summary>
+    /// <summary>
+    /// A minimal cluster with one shard per node and a client on node 0. It reuses its message buffers, so that the
+    /// test harness itself allocates nothing.
+    /// </summary>
     private sealed class SteadyCluster
     {
         private readonly SteadyNode[] _nodes;
@@ -107,9 +119,12 @@ public class AllocationTests
             List<string> addresses = [.. Enumerable.Range(0, nodes).Select(static i => $"n:{7001 + i}")];
             var settings = new FormationSettings(
                 addresses, 8, Math.Min(nodes, 3 * dataCentres),
-                [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
+                [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
+                    .Select(static id => new KeyspaceSettings(
+                    (byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
             CommandTable commands = CommandFamilies.CreateTable();
-            _nodes = [.. Enumerable.Range(0, nodes).Select(i => new SteadyNode(i, addresses[i], dataCentres == 1 ? "" : $"dc{i % dataCentres}", settings, commands))];
+            _nodes = [.. Enumerable.Range(0, nodes).Select(i => new SteadyNode(
+                i, addresses[i], dataCentres == 1 ? "" : $"dc{i % dataCentres}", settings, commands))];
             foreach (SteadyNode node in _nodes)
                 node.Control(control => control.Start(Now, node.Outbox));
             foreach (SteadyNode node in _nodes)
@@ -142,7 +157,7 @@ public class AllocationTests
             }
         }
 
-        /// <summary>Runs a pipeline on node 0 to its end; how many bytes were answered.</summary>
+        /// <summary>Runs a pipeline on node 0 to completion, and returns the number of reply bytes.</summary>
         public int Run(byte[] pipeline)
         {
             SteadyNode first = _nodes[0];
@@ -190,9 +205,13 @@ public class AllocationTests
             Index = index;
             Sent = [.. settings.FirstNodes.Select(static _ => new ByteWriter())];
             var self = new NodeInfo((ushort)index, address, "n", 6379, 8379, dataCentre, "", 1, (ulong)(100 + index));
-            Node = new TorcNode(new NodeIdentity(self, (ulong)(100 + index) << 16 | 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(), commands);
+            Node = new TorcNode(
+                new NodeIdentity(self, (ulong)(100 + index) << 16 | 1, null, 1), settings,
+                new NodeOptions(), RespLimits.Default, new TestHost(), commands);
             var options = new StorageOptions { SegmentBytes = 16 << 20, Mode = StorageMode.Memory };
-            ShardStore.Open(LoopNode.NoDisk.Instance, options, new Instant(1, 1), out ShardStore? store, out RecoveryReport report).ShouldBe(OpenOutcome.Opened);
+            ShardStore.Open(
+                LoopNode.NoDisk.Instance, options, new Instant(1, 1), out ShardStore? store, out RecoveryReport report)
+                .ShouldBe(OpenOutcome.Opened);
             Node.OpenShard(0, store!, report, LoopNode.NoDisk.Instance, options);
             Session = Node.OpenSession(1, "c:1", "n:1");
             _view = Node.View;

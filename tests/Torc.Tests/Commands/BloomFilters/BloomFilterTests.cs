@@ -36,7 +36,8 @@ public sealed class BloomFilterTests
         int count = 0;
         for (int batch; count < 30_000; count += batch)
         {
-            batch = 1 + random.Below(count < 10_000 ? 600 : 45); // With these segments, a command may change 64 KB.
+            // With this cluster's small log segments, a command may modify at most 64 KB.
+            batch = 1 + random.Below(count < 10_000 ? 600 : 45);
             added += CountOnes(random.Below(3), "BF.MADD", count, batch);
         }
 

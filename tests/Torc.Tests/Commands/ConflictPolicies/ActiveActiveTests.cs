@@ -9,7 +9,11 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.ConflictPolicies;
 
-/// <summary>Nodes 0, 2 and 4 are the east (dc0), and nodes 1, 3 and 5 the west (dc1). All store every key.</summary>
+/// <summary>
+/// Tests the active-active conflict policy. Nodes 0, 2 and 4 form the east data center (dc0), and nodes 1, 3 and 5 the
+/// west (dc1). Every node stores every key. A "cut" is a network partition between the two. A local write needs only
+/// its own data center, while a global one, such as LPUSH or a script, needs both.
+/// </summary>
 public sealed class ActiveActiveTests
 {
     private const int East = 0, West = 1;
@@ -205,7 +209,7 @@ public sealed class ActiveActiveTests
         int coordinator = _cluster[0].ReplicasOf("k").First(static node => node % 2 == West);
         ForEachLink((_, to) => to % 2 == West && to != coordinator, Loop.Cut);
         WriteLocally(East, "SADD k a");
-        Loop.Elapse(500); // the relay may be cut off
+        Loop.Elapse(500); // the node that relays the write within the west may be unreachable
         Cut();
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Lose);
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Heal);
@@ -316,7 +320,10 @@ public sealed class ActiveActiveTests
 
     private string Ask(int node, string command) => _cluster.Ask(node, command);
 
-    /// <summary>The write is later than all before it, and succeeds without waiting for a timer.</summary>
+    /// <summary>
+    /// Advances the clock so that the write is newer than all earlier ones, and asserts that it succeeds without
+    /// waiting for a timeout.
+    /// </summary>
     private void WriteLocally(int node, string command)
     {
         Loop.Elapse(20);

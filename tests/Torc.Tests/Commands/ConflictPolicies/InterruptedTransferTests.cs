@@ -7,7 +7,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.ConflictPolicies;
 
-/// <summary>A cut begins while the east fetches the chunks of a value with which the west has won a conflict.</summary>
+/// <summary>
+/// The west data center has won a conflict with a large value, and the network between the data centers fails while the
+/// east is still fetching the value's chunks.
+/// </summary>
 public sealed class InterruptedTransferTests
 {
     private static readonly int[] East = [0, 2, 4], West = [1, 3, 5];
@@ -19,7 +22,9 @@ public sealed class InterruptedTransferTests
 
     private LoopCluster Loop => _cluster.Loop;
 
-    /// <summary>The argument is the eastern node whose fetch ends before the cut, or -1.</summary>
+    /// <summary>
+    /// The argument is the eastern node whose fetch finishes before the network fails, or -1 for none.
+    /// </summary>
     [Theory]
     [InlineData(-1)]
     [InlineData(0)]

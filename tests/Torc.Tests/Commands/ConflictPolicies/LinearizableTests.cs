@@ -6,7 +6,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.ConflictPolicies;
 
-/// <summary>Registers in the moments that random faults seldom meet. Node 0 coordinates the key while it is there.</summary>
+/// <summary>
+/// Tests keys in a linearizable database under timings that random fault injection rarely hits. Node 0 coordinates the
+/// test key as long as it is up.
+/// </summary>
 public sealed class LinearizableTests
 {
     private const int LapsedMs = 40_000;
@@ -50,7 +53,10 @@ public sealed class LinearizableTests
         Ask(1, "GET k").ShouldBe("$1 1");
     }
 
-    /// <summary>By the cluster's own time. A process that is killed closes its links; a machine that loses power says nothing.</summary>
+    /// <summary>
+    /// The delay is measured in simulated time. A killed process closes its connections, while a machine that loses
+    /// power just goes silent.
+    /// </summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(0, true)]
@@ -132,7 +138,10 @@ public sealed class LinearizableTests
         Ask(0, "INFO stats").ShouldContain("expired_keys:1");
     }
 
-    /// <summary>In every keyspace: a last writer asks nobody, and its next version is an old one.</summary>
+    /// <summary>
+    /// The node that last wrote a key skips the quorum read on its next update, so that update's version can be lower
+    /// than that of an unfinished update on another node. This applies to every database, linearizable or not.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -191,7 +200,10 @@ public sealed class LinearizableTests
         cluster[0].CallTogether("EXISTS cached0", "SELECT 1", "GET lock").ShouldBe(":0 +OK $4 mine");
     }
 
-    /// <summary>Node 1 does not see node 0, has the promise of node 2, and is cut off when only its own copy has the change.</summary>
+    /// <summary>
+    /// Leaves an update unfinished. Node 1 cannot reach node 0, gets a Paxos promise from node 2, and is cut off when
+    /// only its own replica has stored the update.
+    /// </summary>
     private void HalfDoOnNode1(string change, int keyspace)
     {
         Loop.EndLink(0, 1);

@@ -3,12 +3,15 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Commands.ConflictPolicies;
 
-/// <summary>A change of the conflict policy races with other clients. Node 2 runs the change.</summary>
+/// <summary>
+/// Tests races between a change of a database's conflict policy and other clients' commands. Node 2 runs the change,
+/// which fences the database (blocks its writes) while it verifies that the database is empty.
+/// </summary>
 public sealed class PolicyChangeTests
 {
     private const int Asker = 2;
 
-    /// <summary>A database with siblings has no keys with a TTL, and no other database has siblings.</summary>
+    /// <summary>The siblings policy does not allow TTLs, and the other policies do not allow TORC.PUT.</summary>
     [Theory]
     [InlineData("lww", "siblings", "SET k v EX 100")]
     [InlineData("siblings", "lww", "TORC.PUT k v")]
@@ -45,7 +48,8 @@ public sealed class PolicyChangeTests
     {
         var cluster = new IndexedCluster(3);
         string key = KeyCoordinatedBy(cluster, 0);
-        cluster[1].CallTogether("MULTI", $"SET {key} v EX 100", $"GET {{{key}}}2"); // one key would need no locks
+        // A transaction on a single key would take no locks, so this one uses two keys.
+        cluster[1].CallTogether("MULTI", $"SET {key} v EX 100", $"GET {{{key}}}2");
         cluster[1].Send("EXEC");
         cluster.Loop.Cut(0, 1);
         cluster.Loop.Cut(2, 1);
@@ -164,7 +168,9 @@ public sealed class PolicyChangeTests
         PolicyOf(cluster).ShouldBe("siblings");
     }
 
-    /// <summary>Sends the command, which counts the keys. The control plane has not seen a request yet.</summary>
+    /// <summary>
+    /// Sends the policy command. On return, it has counted the keys, but its request has not reached the control plane.
+    /// </summary>
     private static void Begin(IndexedCluster cluster, string policy) =>
         cluster[Asker].Call("TORC.CLUSTER", "POLICY", "0", policy).ShouldBeEmpty();
 

@@ -16,7 +16,12 @@ namespace Torc.Tests.Commands.ConflictPolicies;
 
 public sealed class SiblingTests
 {
-    private readonly IndexedCluster _cluster = new(3, storage: new() { SegmentBytes = 1 << 20, Durability = Durability.Always, LargeRows = new LargeCollections() });
+    private readonly IndexedCluster _cluster = new(3, storage: new()
+    {
+        SegmentBytes = 1 << 20,
+        Durability = Durability.Always,
+        LargeRows = new LargeCollections()
+    });
 
     public SiblingTests() => _cluster.Ask(0, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 
@@ -39,11 +44,16 @@ public sealed class SiblingTests
         Get(0).Values.ShouldBe("both");
     }
 
-    /// <summary>In other keyspaces it refuses repairs below what it may have promised.</summary>
+    /// <summary>
+    /// Under other conflict policies, a restarted replica refuses repairs that are older than a Paxos promise that it
+    /// may have made before the restart.
+    /// </summary>
     [Fact]
     public void A_read_repairs_a_restarted_copy_at_once()
     {
-        _cluster[0].CallTogether("SELECT 1", "TORC.CONSISTENCY WRITE ALL", "INCR k", "SELECT 0", "TORC.CONSISTENCY READ ALL WRITE ONE").ShouldBe("+OK +OK :1 +OK +OK");
+        _cluster[0].CallTogether(
+            "SELECT 1", "TORC.CONSISTENCY WRITE ALL", "INCR k", "SELECT 0", "TORC.CONSISTENCY READ ALL WRITE ONE")
+            .ShouldBe("+OK +OK :1 +OK +OK");
         _cluster.Loop.Elapse(40);
         _cluster.Loop.Kill(0);
         _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
@@ -58,7 +68,10 @@ public sealed class SiblingTests
         Get(2).Values.ShouldBe("a b");
     }
 
-    /// <summary>In other keyspaces the read then writes the row anew, with its one value.</summary>
+    /// <summary>
+    /// Under other conflict policies, the read would fall back to rewriting the key with a single value. Here that
+    /// would drop siblings.
+    /// </summary>
     [Fact]
     public void A_read_whose_repair_is_refused_fails_and_loses_no_value()
     {
@@ -181,7 +194,9 @@ public sealed class SiblingTests
         string context = Get(0).Context;
 
         _cluster.Call(0, "TORC.PUT", "other", "b", "CONTEXT", context).ShouldStartWith("-ERR the context is not valid for this key");
-        ((string[])[context[1..], context + "A", "!", "AAAAAAAA", new('_', 4_000)]).ShouldAllBe(wrong => Put(0, "b", wrong).StartsWith("-ERR the context is not valid for this key", StringComparison.Ordinal));
+        ((string[])[context[1..], context + "A", "!", "AAAAAAAA", new('_', 4_000)]).ShouldAllBe(wrong =>
+            Put(0, "b", wrong).StartsWith(
+            "-ERR the context is not valid for this key", StringComparison.Ordinal));
         _cluster.Ask(0, "TORC.PUT k b CONTEXT").ShouldBe("-ERR syntax error");
         _cluster[0].CallTogether("SELECT 1", "TORC.GET k").ShouldStartWith("+OK -ERR database 1 does not use the siblings policy");
         _cluster.Ask(0, "TORC.CLUSTER POLICY 1 siblings").ShouldBe("+OK");

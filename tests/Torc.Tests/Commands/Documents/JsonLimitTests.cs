@@ -9,7 +9,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Documents;
 
-/// <summary>Numbers, patterns and limits of JSON documents, and what happens when clients meet.</summary>
+/// <summary>Tests numbers, regular expressions, limits and concurrent updates of JSON documents.</summary>
 public sealed class JsonLimitTests
 {
     private readonly LoopCluster _cluster = new(3);
@@ -28,10 +28,13 @@ public sealed class JsonLimitTests
         _cluster.Elapse(500);
         told.AppendJoin(' ', "", _cluster[0].TakeOutput(), _cluster[1].TakeOutput(), _cluster[2].TakeOutput());
 
-        Regex.Matches(told.ToString(), @"\$\d (\d+)").Select(static match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)).Order().ShouldBe(Enumerable.Range(1, 60));
+        Regex.Matches(told.ToString(), @"\$\d (\d+)")
+            .Select(static match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
+            .Order().ShouldBe(Enumerable.Range(1, 60));
         _cluster.Kill(_cluster[0].ReplicasOf("k")[0]);
         _cluster.Elapse(3_000);
-        _cluster[_cluster[0].ReplicasOf("k")[1]].Ask("JSON.RESP", "k", "all").Items.Skip(1).Select(static item => (int)item.Integer).Order().ShouldBe(Enumerable.Range(0, 60));
+        _cluster[_cluster[0].ReplicasOf("k")[1]].Ask("JSON.RESP", "k", "all").Items.Skip(1)
+            .Select(static item => (int)item.Integer).Order().ShouldBe(Enumerable.Range(0, 60));
     }
 
     [Fact]
@@ -75,7 +78,9 @@ public sealed class JsonLimitTests
     public void A_costly_path_ends(string start, string step, int times, string close, string reply)
     {
         _cluster[0].Ask("JSON.SET", "k", "$", $"{new string('[', 100)}\"{new string('x', 10_000)}\"{new string(']', 100)}").Text.ShouldBe("OK");
-        _cluster[0].Ask("JSON.GET", "k", start + string.Concat(Enumerable.Repeat(step, times).Concat(Enumerable.Repeat(close, times)))).Text.ShouldStartWith(reply);
+        _cluster[0].Ask(
+            "JSON.GET", "k", start + string.Concat(Enumerable.Repeat(step, times).Concat(Enumerable.Repeat(close, times))))
+            .Text.ShouldStartWith(reply);
     }
 
     [Fact]
@@ -112,14 +117,17 @@ public sealed class JsonLimitTests
             string source = random.Pick("", "(?i)", "^") + Draw(2) + random.Pick("", "$");
             var pattern = new TextPattern(source, PatternUse.Operator, new JsonLimits());
             var twin = new Regex(source);
-            foreach (string text in Enumerable.Range(0, 8).Select(_ => string.Concat(Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick("a", "b", "B", "1", " ", "é")))))
+            foreach (string text in Enumerable.Range(0, 8).Select(_ => string.Concat(
+                Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick("a", "b", "B", "1", " ", "é")))))
                 pattern.IsIn(Encoding.UTF8.GetBytes(text), new JsonLimits()).ShouldBe(twin.IsMatch(text), $"'{source}' in '{text}'");
         }
         foreach (string wrong in new[] { "(", "a)", "[a", "*a", "a{2", "a{3,1}", "[b-a]", "\\", "\\q", "(?=a)" })
             Should.Throw<JsonRefusalException>(() => PatternParser.Parse(wrong, PatternUse.Operator), wrong);
 
         string Draw(int depth) => string.Concat(Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
-            (depth > 0 && random.Chance(0.3) ? $"({Draw(depth - 1)}|{Draw(depth - 1)})" : random.Pick("a", "b", ".", "É", "[a-b1]", "[^a]", @"\d", @"\W", @"(\bb)"))
+            (depth > 0 && random.Chance(0.3)
+                ? $"({Draw(depth - 1)}|{Draw(depth - 1)})"
+                : random.Pick("a", "b", ".", "É", "[a-b1]", "[^a]", @"\d", @"\W", @"(\bb)"))
             + random.Pick("", "", "*", "+", "?", "{2}", "{1,2}", "*?")));
     }
 

@@ -6,7 +6,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Documents;
 
-/// <summary>Random commands through three nodes, beside a tree of .NET's own in which JsonPath.Net finds the values.</summary>
+/// <summary>
+/// Sends random JSON commands through three nodes, and compares the results with a model: a System.Text.Json tree whose
+/// paths are evaluated by JsonPath.Net.
+/// </summary>
 public sealed class JsonModelTests
 {
     private static readonly string[] Names = ["a", "b", "c", "d\\\"e"];
@@ -31,7 +34,9 @@ public sealed class JsonModelTests
             }
             string path = DrawPath(), before = _model.ToJsonString();
             JsonNode?[] found = [.. JsonPath.Parse(path).Evaluate(_model).Matches.Select(static match => match.Value)];
-            Text(_cluster[_random.Below(3)].Ask("JSON.GET", "k", path).Text).ShouldBe($"[{string.Join(',', found.Select(static value => value!.ToJsonString()))}]", $"{path} in {before}");
+            Text(_cluster[_random.Below(3)].Ask("JSON.GET", "k", path).Text).ShouldBe(
+                $"[{string.Join(',', found.Select(static value => value!.ToJsonString()))}]",
+                $"{path} in {before}");
 
             (string[] command, Action<JsonNode> change) = DrawChange(path);
             JsonNode[] innerFirst = [.. found.OfType<JsonNode>().Distinct().OrderByDescending(static value => value.GetPath().Length)];
@@ -64,7 +69,9 @@ public sealed class JsonModelTests
             value.ReplaceWith(change(old));
     };
 
-    private static void Remove(JsonNode value) => _ = value.Parent is JsonArray array ? array.Remove(value) : value.Parent!.AsObject().Remove(value.GetPropertyName());
+    private static void Remove(JsonNode value) => _ = value.Parent is JsonArray array
+        ? array.Remove(value)
+        : value.Parent!.AsObject().Remove(value.GetPropertyName());
 
     private static void Clear(JsonNode value)
     {
@@ -110,7 +117,11 @@ public sealed class JsonModelTests
         _ => $"{{{string.Join(',', Names.Where(_ => _random.Chance(0.7)).Select(name => $"\"{name}\":{DrawValue(depth - 1)}"))}}}",
     };
 
-    /// <summary>Never the member <c>last</c>, which keeps the key. Filters look at members, so that RedisJSON's dialect and the standard agree.</summary>
+    /// <summary>
+    /// Returns a random path. It never selects the member <c>last</c>, so the document cannot become empty, which would
+    /// delete the key. Filters test only object members, where RedisJSON and standard JSONPath agree.
+    /// </summary>
     private string DrawPath() => _random.Pick("$.a", "$.b", "$['b','a']") + string.Concat(Enumerable.Range(0, _random.Below(3)).Select(_ => _random.Pick(
-        ".a", ".*", "[*]", "..a", "..*", "..[0]", "[-1]", "[0,2]", "[1:]", "[::-1]", "[-3:2]", "[::2]", "[\"d\\\"e\"]", "[?(@.a)]", "..[?(@.a>1||@.b==true)]", "..[?(@.c=='x'&&!(@.a<2))]")));
+        ".a", ".*", "[*]", "..a", "..*", "..[0]", "[-1]", "[0,2]", "[1:]", "[::-1]", "[-3:2]", "[::2]",
+            "[\"d\\\"e\"]", "[?(@.a)]", "..[?(@.a>1||@.b==true)]", "..[?(@.c=='x'&&!(@.a<2))]")));
 }

@@ -16,7 +16,7 @@ internal static class Replies
         return value!;
     }
 
-    /// <summary>Gives a key the value of another, through DUMP and RESTORE.</summary>
+    /// <summary>Copies a key with DUMP and RESTORE.</summary>
     public static void CopyByDump(this LoopNode node, string from, string to) =>
         node.Ask(["RESTORE"u8.ToArray(), Encoding.UTF8.GetBytes(to), "0"u8.ToArray(), node.Ask("DUMP", from).Bytes.ToArray()]).Text.ShouldBe("OK");
 

@@ -5,7 +5,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Documents;
 
-/// <summary>Dictionaries of suggestions beside a plain list, while they grow from one piece into pages.</summary>
+/// <summary>
+/// Compares an autocomplete dictionary (FT.SUGADD) with a plain set of words, while the dictionary grows from a single
+/// packed value into a paged one.
+/// </summary>
 public sealed class SuggestionTests
 {
     private const string Payload = "what makes a few hundred entries a long row: ";
@@ -45,7 +48,10 @@ public sealed class SuggestionTests
                     [.. model.Where(word => Starts(word).Any(start => Distance(start, Fold(prefix)) <= edits))];
                 string[] command = ["FT.SUGGET", key, prefix, "MAX", "10000", edits == 0 ? "WITHPAYLOADS" : "FUZZY"];
                 IEnumerable<string> found = node.Ask(command).Items.Select(static item => item.Text).Order(StringComparer.Ordinal);
-                found.ShouldBe(expected.Concat(edits == 0 ? expected.Select(static word => Payload + word) : []).Order(StringComparer.Ordinal), string.Join(' ', command));
+                found.ShouldBe(
+                    expected.Concat(edits == 0 ? expected.Select(static word => Payload + word) : [])
+                    .Order(StringComparer.Ordinal),
+                    string.Join(' ', command));
             }
         }
     }
@@ -55,7 +61,7 @@ public sealed class SuggestionTests
     private static IEnumerable<string> Starts(string word) =>
         Enumerable.Range(0, Fold(word).Length + 1).Select(length => Fold(word)[..length]);
 
-    /// <summary>Levenshtein's.</summary>
+    /// <summary>Returns the Levenshtein distance.</summary>
     private static int Distance(string one, string other)
     {
         int[] row = [.. Enumerable.Range(0, other.Length + 1)];

@@ -3,7 +3,7 @@ using Torc.Commands.Dumps;
 
 namespace Torc.Tests.Commands.Dumps;
 
-/// <summary>A dump may be anybody's, and a few compressed bytes say that they are gigabytes.</summary>
+/// <summary>A DUMP payload is untrusted input, and a few compressed bytes can claim to expand to gigabytes.</summary>
 public class DumpReaderTests
 {
     [Theory]
@@ -11,7 +11,7 @@ public class DumpReaderTests
     [InlineData(1_000, false)]
     public void What_is_compressed_is_expanded_only_as_far_as_it_may_be(int expandedBytes, bool isTooLong)
     {
-        byte[] compressed = new byte[60]; // zeros stand for as many zeros
+        byte[] compressed = new byte[60]; // in LZF, each pair of zero bytes expands to one zero byte
         byte[] dump = [0xC3, (byte)compressed.Length, 0x80, 0, 0, 0, 0, .. compressed, 9, 0, .. new byte[8]];
         BinaryPrimitives.WriteInt32BigEndian(dump.AsSpan(3), expandedBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(dump.AsSpan(dump.Length - 8), DumpChecksum.Of(dump.AsSpan(0, dump.Length - 8)));
@@ -19,7 +19,7 @@ public class DumpReaderTests
         DumpReader.TryOpen(dump, expandedBytesMax: 2_000, out DumpReader reader).ShouldBeTrue();
         reader.Text();
 
-        reader.Failed.ShouldBeTrue("it is not what the bytes come to");
+        reader.Failed.ShouldBeTrue("the data does not expand to the declared length");
         reader.IsTooLong.ShouldBe(isTooLong);
     }
 }

@@ -36,7 +36,10 @@ internal static class ModuleDumps
         return to.Written.ToArray();
     }
 
-    /// <summary>The stored value, which must be valid; null if the payload is refused. Ignores the checksum.</summary>
+    /// <summary>
+    /// Loads a payload without verifying its checksum, asserts that the value is valid, and returns it in stored form.
+    /// Returns null if the payload is refused.
+    /// </summary>
     public static byte[]? Load(byte[] payload)
     {
         var dump = new DumpReader(payload.AsSpan(..^DumpReader.FooterBytes), 1 << 24);

@@ -5,7 +5,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Feeds;
 
-/// <summary>Runs commands that change the map of a <see cref="LoopCluster"/>, as a host would.</summary>
+/// <summary>
+/// Runs change feed commands on a <see cref="LoopCluster"/>. They modify the cluster map, so this class passes their
+/// requests to the control plane, as the real server would.
+/// </summary>
 internal sealed class FeedAdministration(LoopCluster cluster)
 {
     private int _handedOver;
@@ -29,7 +32,10 @@ internal sealed class FeedAdministration(LoopCluster cluster)
         return cluster[Node].TakeOutput();
     }
 
-    /// <summary>Carries frames one at a time, so that a condition is seen as soon as it holds.</summary>
+    /// <summary>
+    /// Runs the cluster until the condition holds. Messages are delivered one hop at a time, so the condition is
+    /// noticed as soon as it becomes true.
+    /// </summary>
     public void Until(Func<bool> condition)
     {
         List<OperatorRequest> asked = ((TestHost)cluster.Surroundings).ChangesAsked;
@@ -45,10 +51,15 @@ internal sealed class FeedAdministration(LoopCluster cluster)
         }
     }
 
+    /// <summary>
+    /// Counts the node's outboxes: the rows in which a key's changes wait to be relayed to the feed's streams.
+    /// </summary>
     public long OutboxesOn(int node) => cluster[node].Node.Shards.Sum(shard => Enumerable.Range(0, cluster.Partitions)
         .Sum(partition => shard.Store.Counts(FeedKeys.OutboxKeyspace, (ushort)partition).Live));
 
-    /// <summary>Waits for the snapshot and the relay, and returns "key event" for each entry of feed f.</summary>
+    /// <summary>
+    /// Waits until feed f has finished its snapshot and relayed all changes, and returns "key event" for each entry.
+    /// </summary>
     public string[] Entries()
     {
         Until(() => Feed!.State == FeedState.Active);

@@ -7,7 +7,9 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Commands.Feeds;
 
-/// <summary>TORC.FEED CREATE, DROP and LIST, and the commands that a feed rules out.</summary>
+/// <summary>
+/// Tests TORC.FEED CREATE, DROP and LIST, and the commands that are refused while a change feed exists.
+/// </summary>
 public sealed class FeedCommandTests
 {
     private const string Create = "TORC.FEED CREATE f PREFIX p:";

@@ -7,7 +7,10 @@ using Torc.Tests.Node.Feeds;
 
 namespace Torc.Tests.Commands.Feeds;
 
-/// <summary>The start, snapshot and drop of a feed under faults. Node 0 drives them while it is up.</summary>
+/// <summary>
+/// Tests the start, initial snapshot and drop of a change feed under faults. The driver is the node that runs these
+/// steps, which is node 0 while it is up. An outbox holds a key's changes until they are relayed to the feed's streams.
+/// </summary>
 public sealed class FeedLifecycleTests
 {
     private const string Create = "TORC.FEED CREATE f PREFIX p:";
@@ -132,7 +135,7 @@ public sealed class FeedLifecycleTests
     [Fact]
     public void A_drop_deletes_unrelayed_outboxes_although_its_driver_and_client_die()
     {
-        _admin.Run("SET __feed__:f:0 text").ShouldBe("+OK"); // nothing can be relayed into a string
+        _admin.Run("SET __feed__:f:0 text").ShouldBe("+OK"); // relaying fails because the stream's key holds a string
         _cluster.ChangeFeeds(static map => FeedSteps.Add(map, new(0, "f", 0, 0, []) { State = FeedState.Active }));
         _admin.Run(SetKeys(50)).ShouldBe("+OK");
         _cluster[1].SendTogether("TORC.FEED DROP f");

@@ -7,7 +7,7 @@ using static Torc.Tests.Node.Feeds.RelayedFeed;
 
 namespace Torc.Tests.Commands.Feeds;
 
-/// <summary>Consumers get an error when a feed may have lost entries, and only then.</summary>
+/// <summary>Tests that consumers get an error if, and only if, a change feed may have lost entries.</summary>
 public sealed class FeedLossTests
 {
     private const string Read = $"XREAD STREAMS {StreamKey}", Broken = "-FEEDGAP feed f is broken";

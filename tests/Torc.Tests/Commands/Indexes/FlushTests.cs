@@ -1,6 +1,6 @@
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>The setting search-flush-drops-indexes, which only node 1 has.</summary>
+/// <summary>Tests the setting search-flush-drops-indexes, which is enabled only on node 1.</summary>
 public sealed class FlushTests
 {
     private readonly IndexedCluster _cluster = new(3);

@@ -4,10 +4,13 @@ using Torc.Storage;
 
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>Queries while replicas are behind, slow, down, new or just started.</summary>
+/// <summary>
+/// Tests search queries while replicas are stale, slow, down, joining or just restarted. One replica answers for each
+/// partition, and others act as witnesses, which confirm that they hold the same data.
+/// </summary>
 public sealed class GatherTests
 {
-    /// <summary>Only queries repair.</summary>
+    /// <summary>Effectively disables anti-entropy, so that only queries repair stale replicas.</summary>
     private static readonly NodeOptions Unrepaired = new() { RepairIntervalMs = int.MaxValue / 1_000 };
 
     [Fact]
@@ -78,7 +81,9 @@ public sealed class GatherTests
     {
         IndexedCluster cluster = Filled(5, partitions: 32);
         cluster.Loop.Cut(dying, 0);
-        cluster[0].Call("FT.AGGREGATE", "i", "*", "GROUPBY", "0", "REDUCE", "SUM", "1", "@n", "AS", "sum", "REDUCE", "COUNT", "0", "AS", "count").ShouldBeEmpty();
+        cluster[0].Call(
+            "FT.AGGREGATE", "i", "*", "GROUPBY", "0", "REDUCE", "SUM", "1", "@n", "AS", "sum",
+            "REDUCE", "COUNT", "0", "AS", "count").ShouldBeEmpty();
         cluster.Loop.Kill(dying);
         cluster.Await(0).ShouldBe("*2 :1 *4 $3 sum $3 780 $5 count $2 40");
     }

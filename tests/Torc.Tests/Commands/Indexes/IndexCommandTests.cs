@@ -8,7 +8,7 @@ using Torc.Tests.Node.Clients.Access;
 
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>FT.* on three nodes, each with a client.</summary>
+/// <summary>Tests the FT.* commands on three nodes, each with its own client.</summary>
 public sealed class IndexCommandTests
 {
     private readonly IndexedCluster _cluster = new(3);
@@ -59,7 +59,8 @@ public sealed class IndexCommandTests
         _cluster.Count(1).ShouldBe("10");
         _cluster.Ask(0, "SWAPDB 0 1").ShouldBe("+OK");
         _cluster.Keys(2).ShouldBe("d:77");
-        new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0].Call(IndexedCluster.Create.Split(' ')).ShouldStartWith("-ERR 'ft.create' requires cluster level 5");
+        new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0].Call(IndexedCluster.Create.Split(' '))
+            .ShouldStartWith("-ERR 'ft.create' requires cluster level 5");
     }
 
     [Theory]
@@ -241,7 +242,8 @@ public sealed class IndexCommandTests
     public void A_query_sees_what_its_connection_sent_before_it()
     {
         _cluster.Await(1, _cluster[1].CallTogether("HSET d:20 t new", "FT.SEARCH i @t:{new} NOCONTENT")).ShouldBe(":1 *2 :1 $4 d:20");
-        _cluster.Await(1, _cluster[1].CallTogether("MULTI", "DEL d:20", "FT.SEARCH i @t:{new}", "SET k v", "EXEC")).ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 :1 *1 :0 +OK");
+        _cluster.Await(1, _cluster[1].CallTogether("MULTI", "DEL d:20", "FT.SEARCH i @t:{new}", "SET k v", "EXEC"))
+            .ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 :1 *1 :0 +OK");
         _cluster.Call(1, "EVAL", "return redis.call('FT.SEARCH', 'i', '*')", "0").ShouldContain("not allowed from script");
     }
 
@@ -266,7 +268,11 @@ public sealed class IndexCommandTests
     public void A_user_has_to_be_allowed_all_keys_of_the_prefixes(string rule, bool reads, bool deletes)
     {
         _cluster[1].Node.Access.UseFile(new MemoryUserFile($"user default on nopass +@all {rule}")).ShouldBeNull();
-        foreach (string command in (string[])["FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASADD a i", "FT.CREATE j PREFIX 1 d:x SCHEMA t TAG"])
+        foreach (string command in (string[])
+        [
+            "FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASADD a i",
+            "FT.CREATE j PREFIX 1 d:x SCHEMA t TAG"
+        ])
             _cluster.Ask(1, command).StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(!reads, command);
         _cluster.Ask(1, "FT.MGET i d:1").StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(!reads);
         _cluster.Ask(1, "FT.DEL i d:1").ShouldStartWith(deletes ? ":1" : "-NOPERM");

@@ -4,7 +4,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>FT.* takes the paths of JSON.*, with a limit on their work.</summary>
+/// <summary>
+/// Tests that FT.* commands accept the same paths as JSON.* commands, and limit the work of evaluating them.
+/// </summary>
 public sealed class IndexPathTests
 {
     private const string Shop = """{"home":"b","a-b":{"x":1},"q\"":2,"items":[{"n":"Ada","p":1e300,"s":"a"},{"n":"😀","p":2.5,"s":"b"},{"n":"adder","s":"b"}],"tags":["x","y","z"],"one":5}""";
@@ -59,7 +61,9 @@ public sealed class IndexPathTests
     {
         _cluster.Ask(0, $"JSON.SET d $ {Deep}").ShouldBe("+OK");
         _cluster.Ask(0, "FT.CREATE one ON JSON SCHEMA $..*..none AS f TAG").ShouldBe("+OK");
-        _cluster.Ask(0, "FT.CREATE many ON JSON SCHEMA " + string.Join(' ', Enumerable.Range(0, 100).Select(static n => $"$..*..none AS f{n} TAG"))).ShouldBe("+OK");
+        _cluster.Ask(0, "FT.CREATE many ON JSON SCHEMA "
+            + string.Join(' ', Enumerable.Range(0, 100).Select(static n => $"$..*..none AS f{n} TAG")))
+            .ShouldBe("+OK");
         _cluster.Count(0, index: "one").ShouldBe("1");
         _cluster.Count(0, index: "many").ShouldBe("0");
     }

@@ -9,10 +9,16 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>Entries follow their rows, on whatever way those change or go.</summary>
+/// <summary>Tests that search indexes stay in step with their keys, however the keys are modified or removed.</summary>
 public sealed class IndexUpkeepTests
 {
-    private static StorageOptions OnDisk(long residentBytes = 1 << 26) => new() { SegmentBytes = 256 << 10, Mode = StorageMode.Log, ResidentBytesMax = residentBytes, LargeRows = new LargeCollections(2_000) };
+    private static StorageOptions OnDisk(long residentBytes = 1 << 26) => new()
+    {
+        SegmentBytes = 256 << 10,
+        Mode = StorageMode.Log,
+        ResidentBytesMax = residentBytes,
+        LargeRows = new LargeCollections(2_000)
+    };
 
     [Theory]
     [InlineData("HSET d:1 t even", "d:3")]
@@ -132,7 +138,9 @@ public sealed class IndexUpkeepTests
         string info = cluster.Ask(0, "FT.INFO i");
         IndexedCluster.Field(info, "indexing").ShouldBe("1");
         double.Parse(IndexedCluster.Field(info, "percent_indexed"), System.Globalization.CultureInfo.InvariantCulture).ShouldBeInRange(0.01, 0.9);
-        cluster.Ask(0, "FT.SEARCH i * TIMEOUT 40").ShouldBe("-TIMEOUT the query did not finish within 40 ms (TIMEOUT, or the setting search-timeout): the index is being built; check its progress with FT.INFO");
+        cluster.Ask(0, "FT.SEARCH i * TIMEOUT 40").ShouldBe(
+            "-TIMEOUT the query did not finish within 40 ms (TIMEOUT, or the setting search-timeout): "
+            + "the index is being built; check its progress with FT.INFO");
         cluster[0].CallTogether("DEL d:0 d:1 d:2 d:3", "HSET d:1000 n 1000");
         cluster.Await(0);
         cluster.Count(0).ShouldBe("997");
@@ -144,7 +152,9 @@ public sealed class IndexUpkeepTests
     [Fact]
     public void Evicted_documents_are_not_found()
     {
-        var cluster = new IndexedCluster(1, shards: 1, storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory }, options: new NodeOptions { Eviction = Caches.Policy("allkeys-lru") });
+        var cluster = new IndexedCluster(
+            1, shards: 1, storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory },
+            options: new NodeOptions { Eviction = Caches.Policy("allkeys-lru") });
         cluster[0].Limit(Caches.MemoryBytes);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         for (int n = 0; n < 2 * Caches.Fitting; n++)

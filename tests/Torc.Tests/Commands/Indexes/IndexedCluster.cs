@@ -11,7 +11,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>A cluster whose clients may change the map, and wait for their answers. Documents are hashes <c>d:N</c> with the number <c>n</c> and the tag <c>t</c>.</summary>
+/// <summary>
+/// An in-process test cluster that supports commands that modify the cluster map, such as FT.CREATE, and waits for
+/// their replies. Its sample documents are hashes <c>d:N</c> with a numeric field <c>n</c> and a tag field <c>t</c>.
+/// </summary>
 internal sealed class IndexedCluster
 {
     public const string Create = "FT.CREATE i PREFIX 1 d: SCHEMA t TAG n NUMERIC SORTABLE";
@@ -32,12 +35,15 @@ internal sealed class IndexedCluster
 
     public LoopNode this[int node] => Loop[node];
 
-    /// <summary>Sends the words of a command, and lets time pass until it is answered.</summary>
+    /// <summary>Splits a command at spaces, sends it, and advances time until the reply arrives.</summary>
     public string Ask(int node, string command) => Call(node, command.Split(' '));
 
     public string Call(int node, params string[] command) => Await(node, this[node].Call(command));
 
-    /// <summary>The answer to what was sent. What it asks of the control plane is passed on.</summary>
+    /// <summary>
+    /// Waits for the replies to the commands already sent, and returns them appended to <paramref name="reply"/>. While
+    /// waiting, submits their cluster map changes to the control plane.
+    /// </summary>
     public string Await(int node, string reply = "")
     {
         for (int waited = 0; !this[node].IsAtRest; waited += 20)
@@ -58,20 +64,25 @@ internal sealed class IndexedCluster
         }
     }
 
-    /// <summary>Documents from 0 on, with the tag even or odd.</summary>
+    /// <summary>Writes documents numbered from 0, each tagged <c>even</c> or <c>odd</c>.</summary>
     public void Fill(int count, int node = 0)
     {
         foreach (int[] some in Enumerable.Range(0, count).Chunk(500))
             Await(node, this[node].CallTogether([.. some.Select(static n => $"HSET d:{n} n {n} t {(n % 2 == 0 ? "even" : "odd")}")])).ShouldNotContain("-");
     }
 
-    /// <summary>How many documents a query finds, or the error.</summary>
-    public string Count(int node, string query = "*", string index = "i") => Call(node, "FT.SEARCH", index, query, "LIMIT", "0", "0") is var reply && reply.StartsWith("*1 :", StringComparison.Ordinal) ? reply[4..] : reply;
+    /// <summary>Returns the number of documents that match a query, or the error reply.</summary>
+    public string Count(int node, string query = "*", string index = "i") =>
+        Call(node, "FT.SEARCH", index, query, "LIMIT", "0", "0") is var reply
+        && reply.StartsWith("*1 :", StringComparison.Ordinal) ? reply[4..] : reply;
 
-    /// <summary>The keys that a query finds, in the order of their numbers.</summary>
-    public string Keys(int node, string query = "*") => string.Join(' ', Regex.Matches(Call(node, "FT.SEARCH", "i", query, "NOCONTENT", "SORTBY", "n", "LIMIT", "0", "100"), @"d:\w+|^-.*"));
+    /// <summary>Returns the keys that match a query, sorted by the field <c>n</c>.</summary>
+    public string Keys(int node, string query = "*") => string.Join(
+        ' ',
+        Regex.Matches(Call(node, "FT.SEARCH", "i", query, "NOCONTENT", "SORTBY", "n", "LIMIT", "0", "100"),
+        @"d:\w+|^-.*"));
 
-    /// <summary>What follows a name in a reply.</summary>
+    /// <summary>Returns the value that follows a field name in a reply.</summary>
     public static string Field(string reply, string name) => Regex.Match(reply, $@"\b{name} (?:\$\d+ |[:,+])(\S+)").Groups[1].Value;
 
     public void Configure(int node, Func<IndexOptions, IndexOptions> change) =>
@@ -82,7 +93,10 @@ internal sealed class IndexedCluster
             },
             RespLimits.Default);
 
-    /// <summary>Runs commands at the first replica of partition 0 that never reach its last, and gives that one. Nobody keeps hints for it.</summary>
+    /// <summary>
+    /// Makes the last replica of partition 0 stale, and returns its node. The commands run on the first replica, their
+    /// messages to the last are dropped, and no hints are stored.
+    /// </summary>
     public int LeaveOneBehind(params string[] commands)
     {
         ReadOnlySpan<ushort> replicas = this[0].Node.View.Map!.ReplicasOf(0);

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Commands.Indexes;
 
-/// <summary>The setting search-strict-fields, which only node 1 has.</summary>
+/// <summary>Tests the setting search-strict-fields, which is enabled only on node 1.</summary>
 public sealed class StrictFieldsTests
 {
     private const string Refusal = "-ERR Property `t` not loaded nor in pipeline";

@@ -28,7 +28,9 @@ public class ScanCursorTests
         start.ShouldBe(default);
     }
 
-    /// <summary>The first version had the partition from bit 49 on and 49 bits of the hash below.</summary>
+    /// <summary>
+    /// In Torc's first release, a cursor held 49 bits of the hash, with the partition in the bits above them.
+    /// </summary>
     [Fact]
     public void Cursors_of_the_first_version_are_not_taken_for_other_places()
     {

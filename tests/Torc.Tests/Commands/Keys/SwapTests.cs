@@ -5,7 +5,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Keys;
 
-/// <summary>SWAPDB on three nodes, each with a client.</summary>
+/// <summary>Tests SWAPDB on three nodes, each with its own client.</summary>
 public sealed class SwapTests
 {
     private readonly TestHost _process = new();
@@ -23,7 +23,7 @@ public sealed class SwapTests
         Swap(0, "0", "5");
         _cluster[0].Call("DBSIZE").ShouldBe(":2");
         _cluster[0].Call("GET", "k1").ShouldBe("$4 of-5");
-        _cluster[1].Call("DBSIZE").ShouldBe(":20", "its client is in 5");
+        _cluster[1].Call("DBSIZE").ShouldBe(":20", "this client has selected database 5");
         _cluster[1].Call("GET", "k1").ShouldBe("$4 of 0");
         _cluster[2].Call("KEYS", "only").ShouldBe("*1 $4 only");
         _cluster[2].Call("INFO", "keyspace").ShouldContain("db0:keys=2,");
@@ -75,7 +75,9 @@ public sealed class SwapTests
     [Fact]
     public void Events_and_settings_go_by_the_name()
     {
-        var cluster = new LoopCluster(3, surroundings: _process, options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String });
+        var cluster = new LoopCluster(
+            3, surroundings: _process,
+            options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String });
         ClusterMap swapped = Torc.Core.Changes.ChangeSteps.SwapKeyspaces(cluster[0].Node.View.Map!, 0, 3);
         swapped.KeyspaceOf(0).ShouldBe(cluster[0].Node.View.Map!.KeyspaceOf(0));
         cluster[1].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldContain(":1");
@@ -109,7 +111,10 @@ public sealed class SwapTests
 
     private string Swap(int node, Func<string> send) => Swap(_cluster, node, send);
 
-    /// <summary>Hands what the command asks for to the node's control plane, as a process does.</summary>
+    /// <summary>
+    /// Sends the commands, submits the requested swap to the node's control plane as the real server would, and returns
+    /// the replies.
+    /// </summary>
     private string Swap(LoopCluster cluster, int node, Func<string> send)
     {
         string reply = send();

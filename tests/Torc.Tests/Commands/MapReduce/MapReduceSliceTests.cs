@@ -6,7 +6,10 @@ using Torc.Scripts.Mapping;
 
 namespace Torc.Tests.Commands.MapReduce;
 
-/// <summary>Cancel and timeouts free a thread only between steps, so one large value must not be one step.</summary>
+/// <summary>
+/// A map-reduce job can be canceled or time out only between steps, so one large value must be processed in several
+/// steps.
+/// </summary>
 public sealed class MapReduceSliceTests
 {
     private const string Tree = "local function tree() local t = {} for i = 1, 14 do t = {t, t} end return t end ";
@@ -38,7 +41,9 @@ public sealed class MapReduceSliceTests
         steps.ShouldBeGreaterThan(10);
     }
 
-    /// <summary>Over one row. The steps are the reducer's.</summary>
+    /// <summary>
+    /// Runs the script over a single key, and returns the reply and the number of steps in the reduce phase.
+    /// </summary>
     private static (string Reply, int Steps) Reduce(string source)
     {
         CompiledScript.TryCompile(Encoding.UTF8.GetBytes(source), out CompiledScript? script, out string? error).ShouldBeTrue(error);

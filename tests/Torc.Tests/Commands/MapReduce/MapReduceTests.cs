@@ -70,7 +70,8 @@ public sealed class MapReduceTests
     [Fact]
     public void Each_kind_of_value_comes_as_what_it_is()
     {
-        Do("SET k:s text", "HSET k:h a 1", "RPUSH k:l x y", "SADD k:set m", "ZADD k:z 1.5 m", "XADD k:stream * a 1", """JSON.SET k:j $ {"a":[1,true,null]}""", "HELLO 3");
+        Do("SET k:s text", "HSET k:h a 1", "RPUSH k:l x y", "SADD k:set m", "ZADD k:z 1.5 m", "XADD k:stream * a 1",
+            """JSON.SET k:j $ {"a":[1,true,null]}""", "HELLO 3");
         const string Script = "return {map = function(key, value, type) emit(type, value) end, reduce = function(_, values) return values[1] end}";
         Run(Script, "k:").ShouldBe("""
             {"hash", {"a", "1"}, "json", {"a", [(integer) 1, (true), (nil)]}, "list", ["x", "y"], "set", ["m"], "string", "text", "zset", {"m", (double) 1.5}}
@@ -106,7 +107,8 @@ public sealed class MapReduceTests
             _cluster.Round();
         cluster.StartOn(0, [.. cluster[0].Disks]);
         _cluster = new SteppedCluster(cluster, 1);
-        Run("return {map = function(key, value) emit(key, #value) end}", "big:").ShouldBe("""["big:list", [(integer) 2000], "big:short", [(integer) 3], "big:text", [(integer) 100000]]""");
+        Run("return {map = function(key, value) emit(key, #value) end}", "big:").ShouldBe(
+            """["big:list", [(integer) 2000], "big:short", [(integer) 3], "big:text", [(integer) 100000]]""");
     }
 
     [Fact]
@@ -145,7 +147,10 @@ public sealed class MapReduceTests
         AllWorkEnds();
     }
 
-    /// <summary>Work outside of the turns stands still here, and with it a script that would fail at once.</summary>
+    /// <summary>
+    /// The test advances time without running any background work. The script fails as soon as it runs, so a timeout
+    /// proves that it did not run under the shard's lock.
+    /// </summary>
     [Fact]
     public void No_step_of_a_script_runs_in_a_turn_and_time_ends_a_step_that_is_long()
     {
@@ -238,7 +243,8 @@ public sealed class MapReduceTests
         Run(Sums, "").ShouldContain("level");
     }
 
-    private string Run(string script, string prefix, params string[] options) => _cluster.Call(0, ["TORC.MAPREDUCE", "RUN", script, prefix, .. options]).ToString();
+    private string Run(string script, string prefix, params string[] options) =>
+        _cluster.Call(0, ["TORC.MAPREDUCE", "RUN", script, prefix, .. options]).ToString();
 
     private RespValue Status() => _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldHaveSingleItem();
 
@@ -267,7 +273,7 @@ public sealed class MapReduceTests
         _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
     }
 
-    /// <summary>Writes sales, and gives the reply that <see cref="Sums"/> has to have.</summary>
+    /// <summary>Writes random sales, and returns the expected reply of <see cref="Sums"/>.</summary>
     private string Sell(int count)
     {
         var random = new SeededRandom((ulong)count);

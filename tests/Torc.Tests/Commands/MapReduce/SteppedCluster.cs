@@ -8,7 +8,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.MapReduce;
 
-/// <summary>A cluster whose long work goes on only round by round, so that a test can act in the middle of it.</summary>
+/// <summary>
+/// A test cluster that runs one piece of background work per node in each round, so that a test can act in the middle
+/// of a long job.
+/// </summary>
 internal sealed class SteppedCluster
 {
     private const int RoundsInTick = 20, TickMs = 10, RoundsMax = 200_000;
@@ -25,7 +28,7 @@ internal sealed class SteppedCluster
 
     public LoopCluster Cluster { get; }
 
-    /// <summary>Its work stands still.</summary>
+    /// <summary>The node whose background work is no longer run, or -1 for none.</summary>
     public int Dead { get; set; } = -1;
 
     public bool IsIdle => Enumerable.Range(0, _nodes).All(node => node == Dead || Cluster[node].HeldReads!.Count == 0);
@@ -77,7 +80,10 @@ internal sealed class SteppedCluster
         return Await(node);
     }
 
-    /// <summary>The last reply that another client of a node gets, to commands that the node answers at once.</summary>
+    /// <summary>
+    /// Runs commands on a new connection to the node, and returns the last reply. The node must be able to answer each
+    /// command immediately.
+    /// </summary>
     public RespValue CallBeside(int node, params string[] commands)
     {
         Session session = Cluster[node].Node.OpenSession(1_000, "127.0.0.1:3", "127.0.0.1:2");

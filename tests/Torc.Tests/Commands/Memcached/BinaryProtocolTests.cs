@@ -8,7 +8,10 @@ using static Torc.Protocols.Memcached.BinaryOpcode;
 
 namespace Torc.Tests.Commands.Memcached;
 
-/// <summary>A response is shown as its opcode, its status and its body. The system tests add real clients.</summary>
+/// <summary>
+/// Tests the memcached binary protocol. Expected responses are written as "opcode status body". The system tests cover
+/// real client libraries.
+/// </summary>
 public sealed class BinaryProtocolTests
 {
     private const string NoFlags = "\0\0\0\0", Minute = "\0\0\0<", Forever = NoFlags + "\0\0\0\0";

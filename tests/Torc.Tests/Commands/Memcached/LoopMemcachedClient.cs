@@ -6,7 +6,9 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Memcached;
 
-/// <summary>A memcached client on the connection of a <see cref="LoopNode"/>. In what it sends and gets, | stands for the end of a line.</summary>
+/// <summary>
+/// A memcached client on the connection of a <see cref="LoopNode"/>. In requests and replies, | stands for CRLF.
+/// </summary>
 internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
 {
     private const int RoundsMax = 100_000;
@@ -15,7 +17,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
     private readonly StringBuilder _replies = new();
     private ReadOnlySequence<byte> _input = ReadOnlySequence<byte>.Empty;
 
-    /// <summary>No frame is carried.</summary>
+    /// <summary>Sends requests without delivering any messages between nodes.</summary>
     public void Send(string requests)
     {
         _input = new ReadOnlySequence<byte>([.. _input.ToArray(), .. Encoding.Latin1.GetBytes((requests + "|").Replace("|", "\r\n"))]);
@@ -28,7 +30,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
         return Replies();
     }
 
-    /// <summary>Carries frames until all is answered.</summary>
+    /// <summary>Runs the cluster until every request is answered, and returns the replies.</summary>
     public string Replies() => RawReplies().Replace("\r\n", "|").TrimEnd('|');
 
     /// <summary>Sends and receives bytes unchanged, for the binary protocol.</summary>
@@ -55,7 +57,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
         return replies;
     }
 
-    /// <summary>The item's CAS, as <c>gets</c> tells it.</summary>
+    /// <summary>Returns the item's CAS value, as reported by <c>gets</c>.</summary>
     public string CasOf(string key) => Call($"gets {key}").Split('|')[0].Split(' ')[4];
 
     private void Turn()

@@ -6,10 +6,18 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Memcached;
 
-/// <summary>What a cluster and Redis clients add to memcached's protocol. The system tests compare the rest with memcached itself.</summary>
+/// <summary>
+/// Tests the memcached protocol in a cluster and together with Redis clients. The system tests compare the rest of the
+/// protocol with memcached itself. In requests and replies, | stands for CRLF.
+/// </summary>
 public sealed class MemcachedSessionTests
 {
-    private readonly LoopCluster _cluster = new(3, storage: new StorageOptions { SegmentBytes = 1 << 16, Mode = StorageMode.Memory, LargeRows = new LargeCollections(rowBytesMin: 1_000) });
+    private readonly LoopCluster _cluster = new(3, storage: new StorageOptions
+    {
+        SegmentBytes = 1 << 16,
+        Mode = StorageMode.Memory,
+        LargeRows = new LargeCollections(rowBytesMin: 1_000)
+    });
     private readonly LoopMemcachedClient[] _clients;
 
     public MemcachedSessionTests() => _clients = [.. Enumerable.Range(0, 3).Select(node => new LoopMemcachedClient(_cluster, node))];
@@ -101,7 +109,7 @@ public sealed class MemcachedSessionTests
         }
     }
 
-    /// <summary>Changes that wait for one key are written with one version.</summary>
+    /// <summary>Updates that queue up for one key are batched into a single write, and so share one version.</summary>
     [Fact]
     public void Changes_that_go_together_count_once_and_have_a_CAS_each()
     {
@@ -146,7 +154,9 @@ public sealed class MemcachedSessionTests
         const int count = 3_000;
         string keys = string.Join(' ', Enumerable.Range(0, count).Select(static key => $"k{key}"));
         Client.Send(string.Join('|', Enumerable.Range(0, count).Select(static key => $"set k{key} {key} 0 1 noreply|v")));
-        Client.Send($"get {keys}|{string.Join('|', Enumerable.Repeat("mn", count))}|{string.Join('|', Enumerable.Range(0, count).Select(static key => $"mg k{key} f l"))}");
+        Client.Send(
+            $"get {keys}|{string.Join('|', Enumerable.Repeat("mn", count))}|"
+            + $"{string.Join('|', Enumerable.Range(0, count).Select(static key => $"mg k{key} f l"))}");
         Client.Replies().Split('|').Select(static line => line.Split(" l")[0]).ShouldBe(
         [
             .. Enumerable.Range(0, count).SelectMany(static key => (string[])[$"VALUE k{key} {key} 1", "v"]), "END",
@@ -185,7 +195,9 @@ public sealed class MemcachedSessionTests
     public void Nothing_is_done_before_a_set_has_given_user_and_password()
     {
         var client = new LoopMemcachedClient(new LoopCluster(1, copies: 1, surroundings: new ScriptedHost("open sesame")), 0);
-        string[] refused = ["get a b", "add a 0 0 1|x", "ms a 1 T1 F2 C3 E4 N5 I c|x", "mg a v h", "incr a 1", "delete a", "flush_all", "stats", "version", "mn"];
+        string[] refused =
+            ["get a b", "add a 0 0 1|x", "ms a 1 T1 F2 C3 E4 N5 I c|x", "mg a v h", "incr a 1", "delete a",
+            "flush_all", "stats", "version", "mn"];
         client.Call(string.Join('|', refused)).Split('|').ShouldBe(refused.Select(static _ => MemcachedErrors.Unauthenticated));
         client.Call("set a 0 0 4|open|set a 0 0 12|default shut").ShouldBe($"{MemcachedErrors.PasswordFormat}|{MemcachedErrors.WrongPassword}");
         client.Call("set a 0 0 19|default open sesame|get a|set a 0 0 3|a b|get a").ShouldBe("STORED|END|STORED|VALUE a 0 3|a b|END");
@@ -211,7 +223,8 @@ public sealed class MemcachedSessionTests
 
     [Fact]
     public void A_cluster_with_older_members_says_so() =>
-        new LoopMemcachedClient(new LoopCluster(3, levelMax: 4), 0).Call("set a 1 0 1|x").ShouldStartWith("SERVER_ERROR ERR 'torc.mcset' requires cluster level 5");
+        new LoopMemcachedClient(new LoopCluster(3, levelMax: 4), 0).Call("set a 1 0 1|x")
+            .ShouldStartWith("SERVER_ERROR ERR 'torc.mcset' requires cluster level 5");
 
     [Theory]
     [InlineData("TORC.MCSET k v ADD REPLACE")]

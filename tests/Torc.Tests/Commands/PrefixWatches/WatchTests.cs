@@ -172,7 +172,8 @@ public sealed class WatchTests
         Watch(0);
 
         ((string[])["x", "1", _revision[..^1], _revision + "AA", _revision[..4] + (_revision[4] == 'A' ? 'B' : 'A') + _revision[5..], "é"])
-            .ShouldAllBe(revision => _cluster.Call(0, "TORC.WATCH", "c:", "FROM", revision).StartsWith("-ERR this cluster has no revision", StringComparison.Ordinal));
+            .ShouldAllBe(revision => _cluster.Call(0, "TORC.WATCH", "c:", "FROM", revision)
+                .StartsWith("-ERR this cluster has no revision", StringComparison.Ordinal));
     }
 
     private void Write(params string[] commands) => Array.ForEach(commands, command => _cluster.Ask(1, command).ShouldNotStartWith("-"));
@@ -191,7 +192,11 @@ public sealed class WatchTests
         answer!.IsError.ShouldBeFalse(answer.Text);
         _revision = answer.Items[1].Text;
         IEnumerable<string> changes = answer.Items[7].Items.Select(static change => change.Items).Select(static change => change[0].Text
-            + (change[2].IsNull ? $"({change[1].Text})" : "=" + (change[2].Kind == RespKind.Array ? string.Join(',', change[2].Items.Select(static item => item.Text)) : change[2].Text)));
-        return $"{(answer.Items[3].Integer == 1 ? "reset" : "")} {string.Join(' ', changes.Order(StringComparer.Ordinal))} {(answer.Items[5].Integer == 1 ? "more" : "")}".Trim();
+            + (change[2].IsNull
+                ? $"({change[1].Text})"
+                : "=" + (change[2].Kind == RespKind.Array
+                ? string.Join(',', change[2].Items.Select(static item => item.Text)) : change[2].Text)));
+        return $"{(answer.Items[3].Integer == 1 ? "reset" : "")} {string.Join(' ', changes.Order(StringComparer.Ordinal))} {(answer.Items[5].Integer == 1 ? "more" : "")}"
+            .Trim();
     }
 }

@@ -20,7 +20,10 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>Restores, imports and exports of paged collections.</summary>
+/// <summary>
+/// Tests restore, import and export of paged collections. Such a value is stored as trees of pages ("nodes") and a
+/// manifest that refers to them. The "root" of a cluster or backup is a checksum of all its keys and values.
+/// </summary>
 public sealed class PagedRestoreTests
 {
     private const int Elements = 300;
@@ -189,7 +192,10 @@ public sealed class PagedRestoreTests
         target.Ask(0, "EXISTS", "list").ShouldBe(":0");
     }
 
-    /// <summary>The valid twin goes first, to show that the defect is the cause and that a lease hides none.</summary>
+    /// <summary>
+    /// The valid variant is sent first. This shows that the defect causes the refusal, and that having just validated a
+    /// similar value does not make the server skip the check.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Defects))]
     public void A_tree_with_a_defect_is_refused_and_the_key_keeps_its_value(string defect)
@@ -289,7 +295,9 @@ public sealed class PagedRestoreTests
             yield return value;
     }
 
-    /// <summary>It also waits until any unused nodes have been deleted.</summary>
+    /// <summary>
+    /// Asserts that the target has the source's data, both now and after unused tree nodes have been deleted.
+    /// </summary>
     private static void ShouldBeCopyOf(LoopCluster target, LoopCluster source)
     {
         string root = source.RootOf(0);
@@ -306,7 +314,7 @@ public sealed class PagedRestoreTests
     private static void Upload(LoopCluster cluster, SavedValue value) =>
         new PagedUpload(new Channel(cluster).Call, 0, value).Run();
 
-    /// <summary>Returns the error or the number with which the cluster answers the manifest.</summary>
+    /// <summary>Uploads the trees and their manifest, and returns the error or integer reply to the manifest.</summary>
     private static string Send(LoopCluster cluster, TestValue trees)
     {
         var value = new SavedValue("key"u8.ToArray(), new ValueHead(trees.Kind, 0), []);

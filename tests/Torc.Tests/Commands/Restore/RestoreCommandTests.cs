@@ -9,21 +9,27 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>TORC.LOAD and TORC.RESTORE.</summary>
+/// <summary>
+/// Tests TORC.LOAD and TORC.RESTORE. A "root" is a checksum of all keys and values, which verifies a restore.
+/// </summary>
 public sealed class RestoreCommandTests
 {
     private static readonly string[] Small =
     [
-        "SET string value PXAT 1900000000000", "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 1 b -inf c", "HSET hash a 1 b 2", "HSET fields a 1 b 2", "HPEXPIREAT fields 1900000000000 FIELDS 1 a",
-        "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3 c 4", "XGROUP CREATE stream one 0", "XGROUP CREATE stream two $", "XREADGROUP GROUP one reader COUNT 2 STREAMS stream >",
+        "SET string value PXAT 1900000000000", "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 1 b -inf c",
+        "HSET hash a 1 b 2", "HSET fields a 1 b 2", "HPEXPIREAT fields 1900000000000 FIELDS 1 a",
+        "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3 c 4", "XGROUP CREATE stream one 0",
+        "XGROUP CREATE stream two $", "XREADGROUP GROUP one reader COUNT 2 STREAMS stream >",
         "XDEL stream 2-1", "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p", "FT.SUGADD words torch 2",
     ];
 
-    /// <summary>For each of those keys, what looks at all of it, and what changes it.</summary>
+    /// <summary>Commands that read each of the keys above in full, followed by commands that modify them.</summary>
     private static readonly string[] Uses =
     [
-        "GET string", "PEXPIRETIME string", "LRANGE list 0 -1", "SMEMBERS set", "ZRANGE sorted 0 -1 WITHSCORES", "HGETALL hash", "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL",
-        "XREVRANGE stream + -", "JSON.GET json", "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "LSET list 1 x", "SREM set b", "ZINCRBY sorted 1 a", "HDEL hash a", "HPERSIST fields FIELDS 1 a",
+        "GET string", "PEXPIRETIME string", "LRANGE list 0 -1", "SMEMBERS set", "ZRANGE sorted 0 -1 WITHSCORES",
+        "HGETALL hash", "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL",
+        "XREVRANGE stream + -", "JSON.GET json", "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "LSET list 1 x",
+        "SREM set b", "ZINCRBY sorted 1 a", "HDEL hash a", "HPERSIST fields FIELDS 1 a",
         "XADD stream 9-9 a 1", "XAUTOCLAIM stream one other 0 0", "XTRIM stream MAXLEN 1", "JSON.ARRAPPEND json $.a 1", "FT.SUGDEL words torch",
     ];
 
@@ -50,14 +56,20 @@ public sealed class RestoreCommandTests
         source.FillHash("hash", 7);
         source.Ask(0, "SET", "string", ChunkedCluster.Text(150_000), "PXAT", "1900000000000");
         source.Do([.. Enumerable.Range(1, 300).Select(static id => $"XADD stream {id} text {ChunkedCluster.Text(500, (ulong)id)}")]);
-        source.Do("XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader COUNT 3 STREAMS stream >", "XDEL stream 150", "XTRIM stream MINID 3", "HDEL hash field5");
+        source.Do(
+            "XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader COUNT 3 STREAMS stream >",
+            "XDEL stream 150", "XTRIM stream MINID 3", "HDEL hash field5");
 
         foreach (SavedValue value in ValuesOf(source))
             target.Load(value, isLong: true).ShouldBe("+OK");
 
         Enumerable.Range(0, 3).Select(node => target.RootOf(node)).ShouldAllBe(root => root == source.RootOf(0, 1));
         (target.PartsOf(1) > 0).ShouldBe(segmentBytes < ChunkedCluster.RecordBytes);
-        foreach (string use in (string[])["HSET hash field6 x", "HLEN hash", "HGET hash field6999", "GET string", "PEXPIRETIME string", "XADD stream 999 a 1", "XRANGE stream 149 151", "XPENDING stream group"])
+        foreach (string use in (string[])
+        [
+            "HSET hash field6 x", "HLEN hash", "HGET hash field6999", "GET string", "PEXPIRETIME string",
+            "XADD stream 999 a 1", "XRANGE stream 149 151", "XPENDING stream group"
+        ])
             target.Ask(1, use.Split(' ')).ShouldBe(source.Ask(0, use.Split(' ')), use);
     }
 
@@ -77,7 +89,10 @@ public sealed class RestoreCommandTests
         for (int id = 1; id < 800; id++)
         {
             long some = Math.Max(1, id - random.Below(40));
-            string[] changes = [$"XDEL s {some} {id}", $"XTRIM s MINID {some - 20}", $"XTRIM s MAXLEN {random.Below(60)}", $"XGROUP CREATE s g{id % 3} 0", $"XREADGROUP GROUP g{id % 3} c{id % 2} COUNT 3 STREAMS s >", $"XACK s g0 {some}"];
+            string[] changes =
+                [$"XDEL s {some} {id}", $"XTRIM s MINID {some - 20}", $"XTRIM s MAXLEN {random.Below(60)}",
+                $"XGROUP CREATE s g{id % 3} 0", $"XREADGROUP GROUP g{id % 3} c{id % 2} COUNT 3 STREAMS s >",
+                $"XACK s g0 {some}"];
             cluster.Do($"XADD s {id} f{id % 2} {ChunkedCluster.Text((int)random.Below(900))}");
             cluster.Ask(0, (random.Below(3) == 0 ? changes[random.Below(changes.Length)] : $"XDEL s {some}").Split(' '));
             cluster[0].Node.Shards[0].Rows.Read(new Torc.Storage.RecordKey(0, 0, "s"u8), null, new Torc.Node.Outbox(), out RowView row, out _);
@@ -85,7 +100,7 @@ public sealed class RestoreCommandTests
         }
     }
 
-    /// <summary>A handler that met a malformed value would throw, and end a real node.</summary>
+    /// <summary>A command handler throws on a malformed value, which would crash a real node.</summary>
     [Fact]
     public void Bytes_that_are_no_value_are_refused_and_what_is_taken_can_be_used()
     {
@@ -102,7 +117,8 @@ public sealed class RestoreCommandTests
                 string reply = target.Load(value with { Bytes = bytes }, isLong: round % 5 == 0);
                 reply.ShouldBeOneOf("+OK", "-" + RestoreCommands.ValueError);
                 _ = reply == "+OK" ? taken++ : refused++;
-                foreach (string[] use in Uses.Select(static use => use.Split(' ')).Where(use => reply == "+OK" && use.Contains(Encoding.ASCII.GetString(value.Key))))
+                foreach (string[] use in Uses.Select(static use => use.Split(' '))
+                    .Where(use => reply == "+OK" && use.Contains(Encoding.ASCII.GetString(value.Key))))
                     target[0].Call(use).ShouldNotBeEmpty();
             }
         }

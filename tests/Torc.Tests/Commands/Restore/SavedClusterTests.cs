@@ -16,7 +16,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>What a cluster held, read from copies of its logs.</summary>
+/// <summary>
+/// Tests reconstructing a cluster's data from backups of its logs. A "root" is a checksum of all keys and values.
+/// </summary>
 public sealed class SavedClusterTests
 {
     [Fact]
@@ -31,7 +33,10 @@ public sealed class SavedClusterTests
         for (int step = 0; step < 24; step++)
         {
             long number = random.Below(1_000);
-            cluster.Do($"HSET edited field{number} {step}", $"HDEL parted field{number}", $"SETRANGE long {number * 300} {step}", $"APPEND small {ChunkedCluster.Text(100)}", step % 5 == 4 ? "DEL n" : "INCR n");
+            cluster.Do(
+                $"HSET edited field{number} {step}", $"HDEL parted field{number}",
+                $"SETRANGE long {number * 300} {step}", $"APPEND small {ChunkedCluster.Text(100)}",
+                step % 5 == 4 ? "DEL n" : "INCR n");
             cluster.Elapse(step % 8 == 7 ? 1_500 : 20);
             moments.Add((cluster.StoreOf(0).AppendedOffset, cluster.RootOf(0)));
         }
@@ -93,7 +98,7 @@ public sealed class SavedClusterTests
     [Theory]
     [InlineData(1, 2)]
     [InlineData(3, 2)]
-    [InlineData(1, 8)] // in chunks
+    [InlineData(1, 8)] // large enough to be chunked
     [InlineData(3, 8)]
     public void Wherever_a_log_ends_it_has_all_of_a_transaction_or_nothing(int nodes, int thousandsOfFields)
     {
@@ -125,7 +130,9 @@ public sealed class SavedClusterTests
         Shard shard = cluster[2].Node.Shards[0];
         cluster.Kill(2);
         BatchEntry[] parts = [.. "ab".Select(key => Part(key, shard.Clock.Stamp(cluster.Now, Version.None)))];
-        shard.Batches.Take(new WriteBatch(new RequestId(9, (ulong)cluster.WallMs << 16), 0, parts), 2, isHere: false, finished: null).Outcome.ShouldBe(ApplyOutcome.Applied);
+        shard.Batches.Take(
+            new WriteBatch(new RequestId(9, (ulong)cluster.WallMs << 16), 0, parts), 2,
+            isHere: false, finished: null).Outcome.ShouldBe(ApplyOutcome.Applied);
         TakenLog withSet = cluster.Take(2);
         cluster.Elapse(3_000);
         cluster.Do("SET a 0", "INCR a");
@@ -190,10 +197,14 @@ public sealed class SavedClusterTests
     private static IEnumerable<long> EndsOfRecords(TakenLog log) =>
         RecordsOf(log).Select(record => (Convert.ToInt64(record.File[8..24], 16) * log.Shard.SegmentBytes) + record.Offset + record.Bytes);
 
-    /// <summary>Turns a bit in the first record of each key that is chosen.</summary>
+    /// <summary>
+    /// Flips one bit in the first matching record of each storage keyspace, except the node's local keyspace.
+    /// </summary>
     private static void Spoil(TakenLog log, Func<string, bool> isChosen)
     {
-        foreach (Found record in RecordsOf(log).Where(record => record.Keyspace != KeyspaceSettings.LocalId && isChosen(record.Key)).DistinctBy(static record => record.Keyspace))
+        foreach (Found record in RecordsOf(log)
+            .Where(record => record.Keyspace != KeyspaceSettings.LocalId && isChosen(record.Key))
+            .DistinctBy(static record => record.Keyspace))
             log.Files.FlipBits(record.File, record.Offset + 32, 1, 1, new SeededRandom(1));
     }
 
@@ -209,6 +220,7 @@ public sealed class SavedClusterTests
 
     private sealed class Lister(string file, List<Found> records) : IInspectionVisitor
     {
-        public void Visit(in InspectedRecord record) => records.Add(new Found(file, record.Offset, record.Bytes, record.Keyspace, Encoding.Latin1.GetString(record.Key)));
+        public void Visit(in InspectedRecord record) => records.Add(
+            new Found(file, record.Offset, record.Bytes, record.Keyspace, Encoding.Latin1.GetString(record.Key)));
     }
 }

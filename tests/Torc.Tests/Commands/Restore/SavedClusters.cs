@@ -11,19 +11,27 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>A node's only log, as a backup would have it.</summary>
+/// <summary>A copy of one shard's log, as a backup would contain it.</summary>
 internal sealed record TakenLog(SavedShard Shard, CrashableDisk Files)
 {
     public TakenLog UpTo(long offset) => this with { Shard = Shard with { EndOffset = offset } };
 }
 
-/// <summary>Backups of <see cref="LoopCluster"/>s with one partition, and restores into them.</summary>
+/// <summary>Helpers that back up a <see cref="LoopCluster"/> and restore values into one.</summary>
 internal static class SavedClusters
 {
-    /// <summary>Compaction removes no segment, so that each earlier end of a log is still in it.</summary>
+    /// <summary>
+    /// Creates a cluster with one partition. Compaction is disabled, so a log can be read up to any earlier offset.
+    /// </summary>
     public static LoopCluster Cluster(int nodes, NodeOptions? options = null, int segmentBytes = 2 * ChunkedCluster.RecordBytes) => new(
         nodes, partitions: 1, shards: 1, options: (options ?? new NodeOptions()) with { ChunkBytes = 4 << 10 },
-        storage: new StorageOptions { SegmentBytes = segmentBytes, ResidentBytesMax = 1 << 24, LargeRows = new LargeCollections(), CompactionLiveRatioMax = 0 });
+        storage: new StorageOptions
+        {
+            SegmentBytes = segmentBytes,
+            ResidentBytesMax = 1 << 24,
+            LargeRows = new LargeCollections(),
+            CompactionLiveRatioMax = 0
+        });
 
     public static TakenLog Take(this LoopCluster cluster, int node, int shard = 0)
     {
@@ -34,12 +42,16 @@ internal static class SavedClusters
             group.Run(disk);
             store.EndFlush(group);
         }
-        return new TakenLog(new SavedShard((ushort)node, shard, cluster.ShardCount, cluster.Storage.SegmentBytes, store.AppendedOffset), disk.CrashClone(new SeededRandom(1), new CrashOptions()));
+        return new TakenLog(
+            new SavedShard((ushort)node, shard, cluster.ShardCount, cluster.Storage.SegmentBytes, store.AppendedOffset),
+            disk.CrashClone(new SeededRandom(1), new CrashOptions()));
     }
 
-    public static SavedCluster Open(this LoopCluster cluster, params TakenLog[] logs) => new(cluster[0].Node.View.Map!, [.. logs.Select(log => new SavedLog(log.Shard, log.Files, cluster.Partitions))]);
+    public static SavedCluster Open(this LoopCluster cluster, params TakenLog[] logs) => new(
+        cluster[0].Node.View.Map!,
+        [.. logs.Select(log => new SavedLog(log.Shard, log.Files, cluster.Partitions))]);
 
-    /// <summary>"key=value" of each string, in order.</summary>
+    /// <summary>Returns the strings in the backup as sorted "key=value" pairs.</summary>
     public static string Strings(this LoopCluster cluster, params TakenLog[] logs)
     {
         using SavedCluster saved = cluster.Open(logs);
@@ -51,21 +63,26 @@ internal static class SavedClusters
             .SelectMany(partition => saved.Values(keyspace, partition))
             .Select(static value => $"{Encoding.Latin1.GetString(value.Key)}={Encoding.Latin1.GetString(value.Bytes)}").Order(StringComparer.Ordinal));
 
-    /// <summary>As <see cref="RootOf"/> tells it.</summary>
+    /// <summary>Returns the backup's key count and content checksum, in the format of <see cref="RootOf"/>.</summary>
     public static string Root(this SavedCluster saved)
     {
         ContentRoot root = saved.Values(0, 0).Aggregate(default(ContentRoot), static (sum, value) => sum + ContentRoot.Of(value));
         return $":{root.Keys} $32 {root.HashText}";
     }
 
-    /// <summary>What one replica tells of keyspace 0.</summary>
+    /// <summary>
+    /// Returns the key count and content checksum that one replica reports for database 0. Keys that expire by
+    /// <paramref name="horizonMs"/> are left out.
+    /// </summary>
     public static string RootOf(this LoopCluster cluster, int node, long horizonMs = 1) =>
         string.Join(' ', cluster.Ask(0, "TORC.RESTORE", "ROOTS", "0", $"{horizonMs}", "0").Split($"*2 :{node} *2 ")[1].Split(' ')[..3]);
 
     public static string Load(this LoopCluster cluster, SavedValue value, bool isLong = false)
     {
         string[] name = isLong ? ["TORC.RESTORE", "LONG"] : ["TORC.LOAD"];
-        byte[] reply = cluster[0].CallForBytes([.. name.Select(Encoding.ASCII.GetBytes), value.Key, value.Head.Encode(), .. isLong ? value.Bytes.Chunk(10_000) : [value.Bytes]]);
+        byte[] reply = cluster[0].CallForBytes(
+            [.. name.Select(Encoding.ASCII.GetBytes), value.Key, value.Head.Encode(),
+            .. isLong ? value.Bytes.Chunk(10_000) : [value.Bytes]]);
         for (int waited = 0; !cluster[0].IsAtRest && waited < 20_000; waited += 20)
             cluster.Elapse(20);
         return Encoding.Latin1.GetString(reply).Trim() + cluster[0].TakeOutput();

@@ -7,12 +7,15 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>A tree that a test builds node by node. Its totals and keys are correct, whatever the elements.</summary>
+/// <summary>
+/// The page tree of a large collection, which a test builds node by node. The totals and first keys in its branches are
+/// always consistent, even if the elements are invalid.
+/// </summary>
 internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
 {
     public TreeRoot Root => new(new NodeAddress(Top.Id, Level), Top.Length, Top.Count, Top.Sum);
 
-    /// <summary>One leaf, or a branch above several.</summary>
+    /// <summary>Builds a single leaf, or a branch over several leaves.</summary>
     public static TestTree Of(TreeLayout layout, params byte[][] leaves) =>
         leaves is [byte[] only] ? Leaf(layout, only) : Branch([.. leaves.Select(leaf => Leaf(layout, leaf))]);
 
@@ -34,12 +37,15 @@ internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
     }
 }
 
-/// <summary>The arguments of TORC.RESTORE NODES and TORC.RESTORE PAGED for such trees.</summary>
+/// <summary>
+/// A value made of test trees, which provides the arguments of TORC.RESTORE NODES and TORC.RESTORE PAGED. The main tree
+/// holds the elements. The side tree holds a sorted set's index by name, or a stream's consumer groups.
+/// </summary>
 internal sealed record TestValue(RowKind Kind, byte[] Header, long ContentLength, TestTree Main, TestTree? Side)
 {
     public IEnumerable<byte[]> Nodes => Main.Nodes.Concat(Side?.Nodes ?? []);
 
-    /// <summary>Any collection other than a stream, with the header that fits its main tree.</summary>
+    /// <summary>Builds any collection other than a stream, with a header that matches its main tree.</summary>
     public static TestValue Of(RowKind kind, TestTree main, TestTree? side = null)
     {
         using var header = new ByteWriter();

@@ -7,12 +7,16 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Tests.Commands.Restore;
 
-/// <summary>Each case builds a valid value for false, and a twin with one defect for true.</summary>
+/// <summary>
+/// Malformed page trees that a restore must refuse. Each case builds a valid value when called with false, and the same
+/// value with one defect when called with true. A "side tree" is a value's second tree: a sorted set's index by name,
+/// or a stream's consumer groups.
+/// </summary>
 internal static class TreeDefects
 {
     private const byte BlockBytes = 18;
 
-    /// <summary>Packed names of one letter, in <see cref="NameOrder"/>.</summary>
+    /// <summary>Length-prefixed one-letter names, sorted in <see cref="NameOrder"/>.</summary>
     private static readonly byte[][] Names =
         [.. "abcd".Select(letter => new byte[] { 1, (byte)letter }).OrderBy(name => NameOrder.KeyOf(name.AsSpan(1)))];
 
@@ -66,7 +70,7 @@ internal static class TreeDefects
             TestValue.Of(RowKind.List, TestTree.Branch(WithHugeId(List(), bad))),
     };
 
-    /// <summary>Two blocks with one entry each, and groups that span two leaves.</summary>
+    /// <summary>Builds a stream of two blocks with one entry each, whose consumer groups span two leaves.</summary>
     public static TestValue Stream(
         byte[]? second = null, byte[]? groups = null, int count = 2, int lastBlock = BlockBytes, ulong lastMs = 2)
     {
@@ -84,7 +88,9 @@ internal static class TreeDefects
         return new TestValue(RowKind.Stream, Written(header.Write), main.Top.Length + groups.Length, main, side);
     }
 
-    /// <summary>A branch above leaves of one entry each, whatever numbers of entries it claims for them.</summary>
+    /// <summary>
+    /// Builds a branch that records the given entry counts for its leaves, although each leaf has one entry.
+    /// </summary>
     public static TestTree BlocksClaiming(params int[] entries) => TestTree.Branch(
     [
         .. entries.Select(static (_, index) => TestTree.Of(TreeLayout.MainOf(RowKind.Stream), Block(ms: index + 1)))
@@ -116,12 +122,16 @@ internal static class TreeDefects
     private static TestTree WithHugeId(TestTree tree, bool isBad) =>
         isBad ? tree with { Top = tree.Top with { UnreadId = tree.Top.Id with { Length = int.MaxValue } } } : tree;
 
-    /// <summary>A list in which each branch repeats one child, so many times on each level.</summary>
+    /// <summary>
+    /// Builds a list in which each branch repeats one child. The widths give the repetitions on each level.
+    /// </summary>
     private static TestValue Repeated(int[] widths) => TestValue.Of(
         RowKind.List,
         widths.Aggregate(List(), static (child, width) => TestTree.Branch([.. Enumerable.Repeat(child, width)])));
 
-    /// <summary>A list whose leftmost branch on each level has far more children than a node would give it.</summary>
+    /// <summary>
+    /// Builds a list whose leftmost branch on each level has far more children than the server would create.
+    /// </summary>
     private static TestValue Wide(int levels)
     {
         TestTree wide = List(), narrow = wide;
@@ -133,10 +143,12 @@ internal static class TreeDefects
         return TestValue.Of(RowKind.List, wide);
     }
 
-    /// <summary>A packed name that differs from others only beyond the prefix that a key holds.</summary>
+    /// <summary>
+    /// Returns a name that differs from the others only after the eight bytes that a tree key stores.
+    /// </summary>
     private static byte[] Long(char last) => [9, .. "12345678"u8, (byte)last];
 
-    /// <summary>Each member gets its own leaf. The side tree has the same members by default.</summary>
+    /// <summary>Builds a sorted set with one leaf per member. By default, the side tree has the same members.</summary>
     private static TestValue Sorted((double Score, byte[] Name)[] main, (double Score, byte[] Name)[]? side = null)
     {
         side ??= [.. main.OrderBy(static member => NameOrder.KeyOf(member.Name.AsSpan(1)))];

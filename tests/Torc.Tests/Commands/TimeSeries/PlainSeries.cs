@@ -1,6 +1,9 @@
 namespace Torc.Tests.Commands.TimeSeries;
 
-/// <summary>A series as a plain program keeps it: every sample in a sorted list, and each aggregate by its formula.</summary>
+/// <summary>
+/// A reference model of a time series. It keeps every sample in a sorted list, and computes each aggregate directly
+/// from its formula.
+/// </summary>
 internal sealed class PlainSeries
 {
     public static readonly string[] Aggregators = ["avg", "sum", "min", "max", "range", "count", "first", "last", "std.p", "std.s", "var.p", "var.s", "twa"];
@@ -11,7 +14,9 @@ internal sealed class PlainSeries
 
     public static long StartOf(long time, long bucket, long align) => time - ((((time - align) % bucket) + bucket) % bucket);
 
-    public List<(long Time, double Value)> Range(long from, long to) => [.. Samples.Where(sample => sample.Key >= from && sample.Key <= to).Select(static sample => (sample.Key, sample.Value))];
+    public List<(long Time, double Value)> Range(long from, long to) =>
+        [.. Samples.Where(sample => sample.Key >= from && sample.Key <= to)
+        .Select(static sample => (sample.Key, sample.Value))];
 
     public List<(long Time, double Value)> Aggregate(long from, long to, string aggregator, long bucket, long align, bool tellsEmpty = false)
     {
@@ -22,11 +27,15 @@ internal sealed class PlainSeries
             if (Math.Min(start + bucket - 1, to) >= Samples.Keys[0] && Math.Max(start, from) <= Newest)
                 starts.Add(start);
         }
-        return [.. starts.Select(start => (Math.Max(start, 0), ValueOf(aggregator, [.. buckets[start].Select(static sample => sample.Value)], Math.Max(start, from), start + bucket - 1, to)))];
+        return [.. starts.Select(start => (
+            Math.Max(start, 0),
+            ValueOf(aggregator, [.. buckets[start].Select(static sample => sample.Value)],
+            Math.Max(start, from), start + bucket - 1, to)))];
     }
 
-    /// <summary>All buckets but that of the newest sample.</summary>
-    public List<(long Time, double Value)> RollUp(string aggregator, long bucket, long align) => [.. Aggregate(0, long.MaxValue, aggregator, bucket, align).SkipLast(1)];
+    /// <summary>Aggregates all closed buckets, which excludes the bucket of the newest sample.</summary>
+    public List<(long Time, double Value)> RollUp(string aggregator, long bucket, long align) =>
+        [.. Aggregate(0, long.MaxValue, aggregator, bucket, align).SkipLast(1)];
 
     private double ValueOf(string aggregator, double[] values, long first, long last, long to)
     {
@@ -50,7 +59,10 @@ internal sealed class PlainSeries
         };
     }
 
-    /// <summary>The mean of the line through all samples, as far as that reaches.</summary>
+    /// <summary>
+    /// Returns the time-weighted average, interpolating linearly between samples. The range is clamped to the first and
+    /// last sample.
+    /// </summary>
     private double OverTime(long from, long to)
     {
         (from, to) = (Math.Max(from, Samples.Keys[0]), Math.Min(to, Newest));
@@ -62,7 +74,9 @@ internal sealed class PlainSeries
     {
         int next = PlaceOf(time);
         return Samples.Keys[next] == time ? Samples.Values[next]
-            : double.Lerp(Samples.Values[next - 1], Samples.Values[next], (double)(time - Samples.Keys[next - 1]) / (Samples.Keys[next] - Samples.Keys[next - 1]));
+            : double.Lerp(
+                Samples.Values[next - 1], Samples.Values[next],
+                (double)(time - Samples.Keys[next - 1]) / (Samples.Keys[next] - Samples.Keys[next - 1]));
     }
 
     private int PlaceOf(long time)

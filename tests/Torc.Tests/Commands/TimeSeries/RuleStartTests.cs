@@ -3,7 +3,9 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.TimeSeries;
 
-/// <summary>A rule that is created on a series with samples aggregates only the samples that arrive later.</summary>
+/// <summary>
+/// Tests that a compaction rule (TS.CREATERULE) on a non-empty series aggregates only the samples that arrive later.
+/// </summary>
 public sealed class RuleStartTests
 {
     private LoopNode _node = new LoopCluster(3)[0];

@@ -146,7 +146,7 @@ public sealed class SeriesDumpTests
     [InlineData(10, "exceeds maximum allowed size")]
     public void A_small_payload_cannot_expand_into_very_many_samples(int chunks, string expected)
     {
-        // Zeros repeat the first sample, and each LZF reference stands for 264 of these bytes.
+        // In a compressed chunk, zero bits repeat the first sample. Each LZF back-reference expands to 264 zero bytes.
         const int references = 20, bytes = 1 + (references * 264), samples = 4 * bytes;
         byte[] zeros = [0, 0, .. Enumerable.Repeat<byte[]>([0xE0, 255, 0], references).SelectMany(static one => one)];
         using var dump = new ByteWriter();

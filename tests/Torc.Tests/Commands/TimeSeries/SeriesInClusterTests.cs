@@ -10,7 +10,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Commands.TimeSeries;
 
-/// <summary>What a cluster adds to series: clients that go away, copies that are behind, restarts, users.</summary>
+/// <summary>
+/// Tests time series in a cluster, with client disconnects, stale replicas, restarts and ACLs. A roll-up is the
+/// destination series of TS.CREATERULE.
+/// </summary>
 public sealed class SeriesInClusterTests
 {
     private readonly IndexedCluster _cluster = new(3);
@@ -53,7 +56,8 @@ public sealed class SeriesInClusterTests
     {
         Ask("TS.CREATE s", "TS.CREATE counts", "TS.CREATERULE s counts AGGREGATION count 1");
 
-        string sent = _cluster[0].CallTogether([.. Enumerable.Range(0, 12_000).Chunk(1_000).Select(static times => $"TS.MADD {string.Join(' ', times.Select(static time => $"s {time} 1"))}")]);
+        string sent = _cluster[0].CallTogether([.. Enumerable.Range(0, 12_000).Chunk(1_000)
+            .Select(static times => $"TS.MADD {string.Join(' ', times.Select(static time => $"s {time} 1"))}")]);
 
         _cluster.Await(0, sent).ShouldNotContain("BUSY");
         _cluster[1].Figure("counts", "totalSamples").ShouldBe(11_999);
@@ -90,7 +94,9 @@ public sealed class SeriesInClusterTests
         var random = new SeededRandom(2);
         cluster.Ask(0, "TS.CREATE", "s", "LABELS", "room", "hall").ShouldBe("+OK");
         for (int batch = 0; batch < 60; batch++)
-            cluster.Ask(0, ["TS.MADD", .. Enumerable.Range(batch * 500, 500).SelectMany(time => (string[])["s", $"{time}", $"{random.Unit()}"])]).ShouldStartWith("*500 :");
+            cluster.Ask(0, ["TS.MADD", .. Enumerable.Range(batch * 500, 500)
+                .SelectMany(time => (string[])["s", $"{time}", $"{random.Unit()}"])])
+                .ShouldStartWith("*500 :");
         cluster.Elapse(3_000);
         cluster.PartsOf(1).ShouldBeGreaterThan(0);
 
@@ -108,7 +114,8 @@ public sealed class SeriesInClusterTests
         Ask("TS.ADD own:1 1 1 LABELS kind t room hall", "TS.ADD other:1 1 2 LABELS kind t", "ACL SETUSER u on >pw ~own:* +@timeseries", "AUTH u pw");
 
         _cluster.Ask(0, "TS.MGET FILTER room=hall").ShouldBe("*1 *3 $5 own:1 *0 *2 :1 +1");
-        ((string[])["TS.MGET FILTER kind=t", "TS.QUERYINDEX kind=t", "TS.MRANGE - + FILTER kind=t", "TS.CREATERULE own:1 other:1 AGGREGATION sum 1", "TS.MADD own:1 2 2 other:1 2 2"])
+        ((string[])["TS.MGET FILTER kind=t", "TS.QUERYINDEX kind=t", "TS.MRANGE - + FILTER kind=t",
+            "TS.CREATERULE own:1 other:1 AGGREGATION sum 1", "TS.MADD own:1 2 2 other:1 2 2"])
             .ShouldAllBe(command => _cluster.Ask(0, command).StartsWith("-NOPERM", StringComparison.Ordinal));
     }
 
@@ -116,7 +123,9 @@ public sealed class SeriesInClusterTests
     public void Bytes_from_outside_are_refused_or_work_as_a_series()
     {
         var random = new SeededRandom(3);
-        Ask("TS.CREATE s LABELS room hall", "TS.CREATE r", "TS.CREATERULE s r AGGREGATION twa 10", $"TS.MADD {string.Join(' ', Enumerable.Range(0, 140).Select(static time => $"s {time * 3} {time % 9}"))}");
+        Ask(
+            "TS.CREATE s LABELS room hall", "TS.CREATE r", "TS.CREATERULE s r AGGREGATION twa 10",
+            $"TS.MADD {string.Join(' ', Enumerable.Range(0, 140).Select(static time => $"s {time * 3} {time % 9}"))}");
         byte[] value = ModuleDumps.Load(_cluster[0].Dump("s")).ShouldNotBeNull();
         new ValueHead(RowKind.Series, 0).Takes(value).ShouldBeTrue();
         int taken = 0;

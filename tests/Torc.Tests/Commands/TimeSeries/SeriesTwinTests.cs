@@ -6,10 +6,15 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.TimeSeries;
 
-/// <summary>Series on three nodes beside a plain program.</summary>
+/// <summary>Compares time series on three nodes with the reference model <see cref="PlainSeries"/>.</summary>
 public sealed class SeriesTwinTests(ITestOutputHelper output)
 {
-    private readonly LoopCluster _cluster = new(3, storage: new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections() });
+    private readonly LoopCluster _cluster = new(3, storage: new StorageOptions
+    {
+        SegmentBytes = 1 << 20,
+        Mode = StorageMode.Memory,
+        LargeRows = new LargeCollections()
+    });
     private readonly PlainSeries _plain = new();
 
     [Theory]
@@ -19,7 +24,9 @@ public sealed class SeriesTwinTests(ITestOutputHelper output)
     public void Random_changes_and_queries_agree_while_a_series_grows_into_pages(int seed)
     {
         var random = new SeededRandom((ulong)seed);
-        (string Name, long Bucket, long Align)[] rules = [.. PlainSeries.Aggregators.Where(name => name == "twa" || random.Chance(0.3)).Select(name => (name, random.Between(1, 900), random.Between(0, 2_000)))];
+        (string Name, long Bucket, long Align)[] rules = [.. PlainSeries.Aggregators
+            .Where(name => name == "twa" || random.Chance(0.3))
+            .Select(name => (name, random.Between(1, 900), random.Between(0, 2_000)))];
         MakeRules("s", rules);
         for (int step = 0; step < 250; step++)
         {
@@ -30,7 +37,9 @@ public sealed class SeriesTwinTests(ITestOutputHelper output)
             foreach ((string name, long bucket, long align) in step % 25 == 24 ? rules : [])
             {
                 node.Samples($"TS.RANGE s:{name} - +").ShouldBeNear(_plain.RollUp(name, bucket, align), $"seed {seed}, step {step}, {name}");
-                node.Samples($"TS.RANGE s:{name} - + LATEST").ShouldBeNear(_plain.Aggregate(0, long.MaxValue, name, bucket, align), $"seed {seed}, step {step}, latest {name}");
+                node.Samples($"TS.RANGE s:{name} - + LATEST").ShouldBeNear(
+                    _plain.Aggregate(0, long.MaxValue, name, bucket, align),
+                    $"seed {seed}, step {step}, latest {name}");
             }
         }
         _cluster[0].Node.Shards.Sum(static shard => shard.Store.Statistics.LargeRows).ShouldBeGreaterThan(0);
@@ -51,8 +60,11 @@ public sealed class SeriesTwinTests(ITestOutputHelper output)
             List<string> command = ["TS.MADD"];
             for (int sample = 0; sample < 1_000; sample++)
             {
-                // A thermometer with two decimals, once a second by a clock that is a few milliseconds off.
-                long time = second > 0 && random.Chance(0.01) ? _plain.Samples.Keys[^(1 + random.Below(Math.Min(second, 20_000)))] + (500 * random.Below(2)) : First + (1_000L * second++) + random.Below(8);
+                // Simulates a thermometer that reports two decimals once a second, with a few milliseconds of jitter.
+                long time = second > 0 && random.Chance(0.01)
+                    ? _plain.Samples.Keys[^(1 + random.Below(Math.Min(second, 20_000)))]
+                    + (500 * random.Below(2))
+                    : First + (1_000L * second++) + random.Below(8);
                 double value = _plain.Samples[time] = Math.Round(20 + (5 * Math.Sin((time - First) / 1e7)) + (random.Unit() / 10), 2);
                 command.AddRange("s", $"{time}", $"{value}");
             }
@@ -61,7 +73,8 @@ public sealed class SeriesTwinTests(ITestOutputHelper output)
         }
 
         _cluster[0].Samples("TS.RANGE s - +").SequenceEqual(_plain.Range(0, long.MaxValue)).ShouldBeTrue();
-        _cluster[1].Samples($"TS.RANGE s {First + Hour} + AGGREGATION std.s {Hour}").ShouldBeNear(_plain.Aggregate(First + Hour, long.MaxValue, "std.s", Hour, 0), "hours");
+        _cluster[1].Samples($"TS.RANGE s {First + Hour} + AGGREGATION std.s {Hour}")
+            .ShouldBeNear(_plain.Aggregate(First + Hour, long.MaxValue, "std.s", Hour, 0), "hours");
         foreach ((string name, long bucket, long align) in rules)
             _cluster[2].Samples($"TS.RANGE s:{name} - +").ShouldBeNear(_plain.RollUp(name, bucket, align), name);
         long bytes = _cluster[0].Figure("s", "memoryUsage");
@@ -116,18 +129,23 @@ public sealed class SeriesTwinTests(ITestOutputHelper output)
             node.CallPatiently("TS.DEL", "s", $"{from}", $"{to}").ShouldBe($":{_plain.Range(from, to).Count(sample => _plain.Samples.Remove(sample.Time))}");
             return;
         }
-        string[] commands = [.. Enumerable.Range(0, 1 + random.Below(3)).Select(_ => random.Chance(0.6) ? $"TS.ADD {Draw()}" : $"TS.MADD {string.Join(' ', Enumerable.Range(0, 1 + random.Below(random.Chance(0.1) ? 400 : 20)).Select(_ => Draw()))}")];
+        string[] commands = [.. Enumerable.Range(0, 1 + random.Below(3)).Select(_ => random.Chance(0.6)
+            ? $"TS.ADD {Draw()}"
+            : $"TS.MADD {string.Join(' ', Enumerable.Range(0, 1 + random.Below(random.Chance(0.1) ? 400 : 20)).Select(_ => Draw()))}")];
         string replies = node.CallTogether(random.Chance(0.3) ? ["MULTI", .. commands, "EXEC"] : commands);
         (node.IsAtRest, replies.Contains('-', StringComparison.Ordinal)).ShouldBe((true, false), replies);
     }
 
     private void CompareQuery(LoopNode node, SeededRandom random, string what)
     {
-        long from = random.Between(0, _plain.Newest + 50), to = from + random.Below(random.Chance(0.5) ? 500 : 50_000), bucket = random.Between(1, random.Chance(0.5) ? 40 : 5_000), align = random.Between(0, 9_000);
+        long from = random.Between(0, _plain.Newest + 50),
+            to = from + random.Below(random.Chance(0.5) ? 500 : 50_000),
+            bucket = random.Between(1, random.Chance(0.5) ? 40 : 5_000), align = random.Between(0, 9_000);
         foreach (string name in PlainSeries.Aggregators.Prepend(""))
         {
             (bool isBackwards, bool tellsEmpty, int count) = (random.Chance(0.5), random.Chance(0.5), random.Chance(0.3) ? 1 + random.Below(20) : 1_000_000);
-            string command = $"{(isBackwards ? "TS.REVRANGE" : "TS.RANGE")} s {from} {to} COUNT {count}{(name.Length == 0 ? "" : $" ALIGN {align} AGGREGATION {name} {bucket}{(tellsEmpty ? " EMPTY" : "")}")}";
+            string command = $"{(isBackwards ? "TS.REVRANGE" : "TS.RANGE")} s {from} {to} COUNT {count}"
+                + $"{(name.Length == 0 ? "" : $" ALIGN {align} AGGREGATION {name} {bucket}{(tellsEmpty ? " EMPTY" : "")}")}";
             IEnumerable<(long, double)> expected = name.Length == 0 ? _plain.Range(from, to) : _plain.Aggregate(from, to, name, bucket, align, tellsEmpty);
             node.Samples(command).ShouldBeNear((isBackwards ? expected.Reverse() : expected).Take(count), $"{what}: {command}");
         }

@@ -4,7 +4,7 @@ using Torc.Core.Cells;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>Packed collections beside a plain list of what they hold, through random changes.</summary>
+/// <summary>Applies random changes to packed collections, and compares them with a plain list as the model.</summary>
 public sealed class ElementTableTests
 {
     private const long NowMs = 1_000;
@@ -45,18 +45,22 @@ public sealed class ElementTableTests
         ElementReader.HasLive(packed, NowMs).ShouldBeTrue();
         ElementReader.HasLive(packed, NowMs + 1).ShouldBeFalse();
         byte[] later = Pack(RowKind.Hash, packed, static (ref ElementTable fields) => fields.SetDeadline(fields.Find("new"u8), 0));
-        ElementReader.HasDeadlines(later).ShouldBeFalse("no field is left that ends");
+        ElementReader.HasDeadlines(later).ShouldBeFalse("no remaining field has a TTL");
         Read(RowKind.Hash, later).ShouldBe([new Twin("new", "2", 0, 0)]);
     }
 
-    /// <summary>The bytes on disk and wire.</summary>
+    /// <summary>These bytes are stored on disk and sent between nodes, so they must not change.</summary>
     [Fact]
     public void Encodings_are_frozen()
     {
         Convert.ToHexString(Pack(RowKind.Set, [], static (ref ElementTable members) => members.Add("ab"u8))).ShouldBe("02" + "026162");
         Convert.ToHexString(Pack(RowKind.Hash, [], static (ref ElementTable fields) => fields.Add("f"u8, "v"u8))).ShouldBe("02" + "0166" + "0176");
-        Convert.ToHexString(Pack(RowKind.Hash, [], static (ref ElementTable fields) => fields.Add("f"u8, "v"u8, deadlineMs: 300))).ShouldBe("03" + "0166" + "0176" + "AC02");
-        Convert.ToHexString(Pack(RowKind.SortedSet, [], static (ref ElementTable members) => members.Add("m"u8, score: 1.5))).ShouldBe("02" + "000000000000F83F" + "016D");
+        Convert.ToHexString(Pack(
+            RowKind.Hash, [], static (ref ElementTable fields) => fields.Add("f"u8, "v"u8, deadlineMs: 300)))
+            .ShouldBe("03" + "0166" + "0176" + "AC02");
+        Convert.ToHexString(Pack(
+            RowKind.SortedSet, [], static (ref ElementTable members) => members.Add("m"u8, score: 1.5)))
+            .ShouldBe("02" + "000000000000F83F" + "016D");
     }
 
     [Theory]
@@ -92,7 +96,10 @@ public sealed class ElementTableTests
             int at = kind == RowKind.List ? random.Below(twins.Count + 1) : twins.FindIndex(twin => twin.Name == name);
             int place = kind == RowKind.List ? PlaceOf(elements, at) : elements.Find(bytes);
             (place >= 0).ShouldBe(kind == RowKind.List || at >= 0);
-            var next = new Twin(name, kind == RowKind.Hash ? $"v{random.Below(100)}" : "", kind == RowKind.SortedSet ? random.Below(5) : 0, kind == RowKind.Hash && random.Chance(0.2) ? NowMs + 9 : 0);
+            var next = new Twin(
+                name, kind == RowKind.Hash ? $"v{random.Below(100)}" : "",
+                kind == RowKind.SortedSet ? random.Below(5) : 0,
+                kind == RowKind.Hash && random.Chance(0.2) ? NowMs + 9 : 0);
             if (at >= 0 && at < twins.Count && random.Chance(0.4))
             {
                 elements.Remove(place);
@@ -120,10 +127,15 @@ public sealed class ElementTableTests
             }
         }
         if (kind == RowKind.SortedSet)
-            twins.Sort(static (left, right) => (left.Score, left.Name).CompareTo((right.Score, right.Name)) is var order && left.Score == right.Score ? string.CompareOrdinal(left.Name, right.Name) : order);
+            twins.Sort(static (left, right) =>
+                (left.Score, left.Name).CompareTo((right.Score, right.Name)) is var order
+                && left.Score == right.Score
+                ? string.CompareOrdinal(left.Name, right.Name) : order);
     });
 
-    /// <summary>The place of a list's n-th live element; behind the last one, the end.</summary>
+    /// <summary>
+    /// Returns the table slot of a list's n-th live element, or the end of the table if there is no such element.
+    /// </summary>
     private static int PlaceOf(in ElementTable elements, int index)
     {
         int place = 0;

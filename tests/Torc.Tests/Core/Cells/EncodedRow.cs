@@ -4,7 +4,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>A row as it travels: greatest version and bytes. Views last for a statement only, so tests keep these.</summary>
+/// <summary>
+/// A row in its wire form: its greatest version and its bytes. Tests store these because a <see cref="RowView"/> is a
+/// ref struct, which cannot be kept in fields or lambdas.
+/// </summary>
 internal sealed record EncodedRow(Version Max, byte[] Bytes)
 {
     public static EncodedRow Absent { get; } = new(Version.None, []);

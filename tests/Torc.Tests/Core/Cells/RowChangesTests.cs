@@ -5,7 +5,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>Rows that name the changes in them.</summary>
+/// <summary>
+/// Tests rows that record the request IDs and replies of recent updates, so that a retried update is applied only once.
+/// </summary>
 public sealed class RowChangesTests
 {
     private static readonly RequestId First = new(3, 0x0102030405060708), Second = new(RequestId.ByClient, 9);
@@ -34,7 +36,10 @@ public sealed class RowChangesTests
             "19" + "23" + "0300" + "0807060504030201" + "02" + "3A31" + "FFFF" + "0900000000000000" + "0700000000000000" + "03" + "2B4F4B" + "76");
     }
 
-    /// <summary>A level of one data centre changes the value alone: what is under way elsewhere still finds itself.</summary>
+    /// <summary>
+    /// A write at a consistency level local to one data center changes only the value. An update in flight elsewhere
+    /// must still find its request ID in the row.
+    /// </summary>
     [Fact]
     public void Changes_stay_when_something_is_merged_on_top_and_go_with_the_row()
     {
@@ -58,7 +63,10 @@ public sealed class RowChangesTests
         }
     }
 
-    /// <summary>A copy may have a change on top of a version, and not that version: it lacks what is named there, and has to hear that others have it.</summary>
+    /// <summary>
+    /// A replica can receive an update without the version that it was based on, and then lacks that version's request
+    /// IDs. Digests must reveal this, even when rows are listed without their values.
+    /// </summary>
     [Fact]
     public void A_listing_tells_whether_an_older_version_names_changes()
     {

@@ -6,7 +6,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>Bytes from outside either are the one encoding of a row or are refused; nothing throws.</summary>
+/// <summary>
+/// Fuzzes the row decoder. Untrusted bytes must either be the canonical encoding of a row or be refused, and decoding
+/// must never throw. See <c>docs/internals/formats/row.md</c> for the format.
+/// </summary>
 public sealed class RowDecodeHostileTests
 {
     [Fact]
@@ -47,20 +50,20 @@ public sealed class RowDecodeHostileTests
     }
 
     [Theory]
-    [InlineData("", "no bytes with a version")]
-    [InlineData("00", "nothing at version max")]
+    [InlineData("", "a version without any bytes")]
+    [InlineData("00", "no component has the maximum version")]
     [InlineData("0800", "bytes after a delete")]
     [InlineData("18", "no such base tag")]
     [InlineData("01", "a kind without a base")]
     [InlineData("2800", "a delete covers its own expiry")]
     [InlineData("298000", "a varint longer than needed")]
-    [InlineData("29FFFFFFFFFFFFFFFFFF01", "a deadline beyond 63 bits")]
+    [InlineData("29FFFFFFFFFFFFFFFFFF01", "an expiry time beyond 63 bits")]
     [InlineData("8900", "valid: a string whose cell is not there", true)]
     [InlineData("8801", "a count beyond the input")]
     [InlineData("8800", "a delete in general form")]
     [InlineData("8901010000", "a string that fits the short form")]
     [InlineData("8A01020161FF", "a length beyond the input")]
-    [InlineData("8A0202016100020161", "cells in one place")]
+    [InlineData("8A0202016100020161", "two cells with the same sub-key")]
     [InlineData("8A02020162000201610000", "cells out of order")]
     [InlineData("8A0102016100", "valid: one cell", true)]
     [InlineData("8A01420161", "an unknown cell flag")]
@@ -72,9 +75,9 @@ public sealed class RowDecodeHostileTests
     [InlineData("0E00000000000000000076", "attributes without a CAS")]
     [InlineData("0E00010000", "attributes that are cut off")]
     [InlineData("0E1131", "valid: a JSON document", true)]
-    [InlineData("0E0F31", "an early kind in the extension")]
-    [InlineData("0E1731", "a kind that nobody knows")]
-    [InlineData("8A010001610000", "changes with a sub-key")]
+    [InlineData("0E0F31", "a kind below 8 in the extended encoding")]
+    [InlineData("0E1731", "an unknown kind")]
+    [InlineData("8A010001610000", "request IDs with a sub-key")]
     public void Shapes_that_are_refused(string hex, string why, bool valid = false) =>
         RowView.TryDecode(new Version(7, 3), Convert.FromHexString(hex), out _).ShouldBe(valid, why);
 
@@ -97,14 +100,16 @@ public sealed class RowDecodeHostileTests
         }
     }
 
-    /// <summary>What is accepted must be what the row model writes for the parts that were read.</summary>
+    /// <summary>
+    /// If the bytes decode, asserts that the reference model encodes the decoded row to the same bytes.
+    /// </summary>
     private static void AssertRefusedOrCanonical(Version max, byte[] bytes)
     {
         if (!RowView.TryDecode(max, bytes, out RowView row) || row.IsAbsent)
             return;
         if (row is { NamesChanges: true, IsDeleted: true, IsWhole: true })
         {
-            // They are no cell of it: the model does not know them.
+            // The request IDs of a tombstone are not exposed as a cell, so the model cannot represent them.
             using var again = new ByteWriter();
             RowView.TryDecode(max, RowWriter.TombstoneBytes, out RowView tombstone).ShouldBeTrue();
             RowWriter.WithChanges(again, tombstone, row.Changes);

@@ -4,8 +4,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Cells;
 
 /// <summary>
-/// A change of a deadline meets a delete of the row that it changed, because others found it expired: the change stays, with the value, whatever comes first. What was
-/// written over the value meanwhile stays too.
+/// Tests the race between renewing a row (changing or removing its TTL) and collapsing it (replacing it with a
+/// tombstone, because another node found it expired). The renewal and the value must survive in any merge order, and so
+/// must a concurrent write of a new value.
 /// </summary>
 public sealed class RowExpiryTests
 {
@@ -25,7 +26,7 @@ public sealed class RowExpiryTests
         foreach (EncodedRow merged in InEveryOrder(row, collapsed, later))
             ShouldHold(merged, row, 900);
         collapsed.Merge(persisted).Reflects(persisted).ShouldBeTrue();
-        persisted.Merge(collapsed).Reflects(collapsed).ShouldBeFalse("who collapsed it hears that it is not so");
+        persisted.Merge(collapsed).Reflects(collapsed).ShouldBeFalse("the collapse must be reported as superseded");
     }
 
     [Theory]

@@ -5,7 +5,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>Random rows from small pools, so that versions, kinds and sub-keys meet often.</summary>
+/// <summary>
+/// Generates random rows from small pools of values, so that versions, kinds and sub-keys often collide. A row consists
+/// of a base (version and data type), an expiry, and cells (versioned values).
+/// </summary>
 internal static class RowGenerators
 {
     private static readonly RowKind[] Collections =
@@ -14,10 +17,14 @@ internal static class RowGenerators
         RowKind.Suggestions, RowKind.Series, RowKind.Bloom,
     ];
 
-    /// <summary>Any contents, also two different ones with one version, which the protocol never makes.</summary>
+    /// <summary>
+    /// Rows with arbitrary contents. Two may even differ at the same version, which replication never produces.
+    /// </summary>
     public static Arbitrary<RowModel> AnyRow => Rows(free: true).ToArbitrary();
 
-    /// <summary>Contents are a function of place and version, as the protocol guarantees.</summary>
+    /// <summary>
+    /// Rows in which a component's version determines its contents, as the replication protocol guarantees.
+    /// </summary>
     public static Arbitrary<RowModel> ProtocolRow => Rows(free: false).ToArbitrary();
 
     /// <summary>Rows of one kind only.</summary>

@@ -5,11 +5,17 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
+/// <summary>
+/// Tests the merge of rows. A row consists of a base (the version and data type of the last write that replaced the
+/// whole key), an expiry, and cells (versioned values). See <c>docs/internals/formats/row.md</c>.
+/// </summary>
 public sealed class RowMergeTests
 {
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(3_000);
 
-    /// <summary>Siblings are no base: <see cref="SiblingSetTests"/> has their merges.</summary>
+    /// <summary>
+    /// Excludes Sibling, which is never the kind of a base. <see cref="SiblingSetTests"/> tests its merges.
+    /// </summary>
     public static TheoryData<RowKind> Kinds => [.. Enum.GetValues<RowKind>().Except([RowKind.Sibling])];
 
     [Fact]
@@ -17,8 +23,9 @@ public sealed class RowMergeTests
         Prop.ForAll(RowGenerators.AnyRow, row => Reencode(row.Encode()) == row.Encode()).Check(Thorough);
 
     /// <summary>
-    /// Data centres that change a key at their own levels: an append here is outranked by a SET here, after one there was built on it without having seen the
-    /// SET. The later base covers the first append and not the second, whose value has both.
+    /// Two data centers write a key at local consistency levels. In the first, an APPEND is superseded by a SET. The
+    /// second has seen only the APPEND, and appends again. That write is newer than the SET, so it wins, and its value
+    /// contains both appends.
     /// </summary>
     [Fact]
     public void A_base_that_a_later_value_has_not_seen_does_not_show_that_a_change_left_no_trace()
@@ -59,7 +66,8 @@ public sealed class RowMergeTests
     [Theory]
     [MemberData(nameof(Kinds))]
     public void Merge_is_a_join_for_every_kind(RowKind kind) =>
-        Prop.ForAll(RowGenerators.RowOf(kind == RowKind.None ? RowKind.Hash : kind), RowGenerators.RowOf(kind == RowKind.None ? RowKind.Set : kind), (left, right) =>
+        Prop.ForAll(RowGenerators.RowOf(kind == RowKind.None ? RowKind.Hash : kind),
+        RowGenerators.RowOf(kind == RowKind.None ? RowKind.Set : kind), (left, right) =>
         {
             EncodedRow a = left.Encode(), b = right.Encode(), merged = a.Merge(b);
             return merged == b.Merge(a) && merged.Merge(a) == merged && merged.Merge(b) == merged && merged == left.Union(right).Encode();

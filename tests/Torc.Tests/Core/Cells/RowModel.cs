@@ -4,8 +4,10 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Cells;
 
 /// <summary>
-/// The dumb twin of a row: plain sets of everything that was ever written, and an encoder made from the format page
-/// without looking at the codec. Covered parts are dropped only when it is encoded. A base of kind Counter is a string with <see cref="Item"/> as its attributes.
+/// A naive reference model of a row. It lists every base (version and data type), expiry and cell (versioned value)
+/// that was ever written, and drops superseded ones only when encoding. Its encoder was written from
+/// <c>docs/internals/formats/row.md</c>, independently of the real codec.
+/// A base of kind Counter stands for a string that has <see cref="Item"/> as its memcached attributes.
 /// </summary>
 internal sealed record RowModel(
     IReadOnlyList<(Version Version, RowKind Kind)> Bases,
@@ -122,5 +124,5 @@ internal sealed record RowModel(
     }
 }
 
-/// <summary>One written cell; value null is a tombstone.</summary>
+/// <summary>One written cell. A null value is a tombstone.</summary>
 internal sealed record CellModel(RowKind Kind, string SubKey, Version Version, string? Value);

@@ -4,7 +4,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>A write may be acknowledged only if it took effect where it arrived.</summary>
+/// <summary>
+/// Tests whether a merged row reflects a write, which means that nothing newer has superseded it. A replica may
+/// acknowledge a write only in that case.
+/// </summary>
 public sealed class RowReflectsTests
 {
     private static readonly EncodedRow Old = Write(to => RowWriter.String(to, V(2), "old"u8, 0));
@@ -61,7 +64,7 @@ public sealed class RowReflectsTests
         EncodedRow row = Write(to => RowWriter.String(to, V(1), "mine"u8, 500)), persist = Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 0));
         EncodedRow newer = Write(to => RowWriter.String(to, V(2), "theirs"u8, 500)), deleted = Write(to => RowWriter.Tombstone(to, V(2)));
         RowMerge.Reflects(row.Merge(persist).View, persist.View).ShouldBeTrue();
-        RowMerge.Reflects(newer.Merge(persist).View, persist.View).ShouldBeTrue("it is that of the newer value then");
+        RowMerge.Reflects(newer.Merge(persist).View, persist.View).ShouldBeTrue("PERSIST applies to the newer value");
         RowMerge.Reflects(deleted.Merge(persist).View, persist.View).ShouldBeFalse();
     }
 

@@ -5,9 +5,15 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
+/// <summary>
+/// Tests the decoding of rows. A row consists of a base (version and data type), an expiry, and cells (versioned
+/// values). A delta is the partial row that one write produces.
+/// </summary>
 public sealed class RowViewTests
 {
-    /// <summary>Replicas of different versions compare digests, so the shortcut must give the same number.</summary>
+    /// <summary>
+    /// Replicas that run different releases compare digests, so the fast path must compute the same digest.
+    /// </summary>
     [Fact]
     public void The_shortcuts_for_simple_rows_agree_with_the_general_decoder()
     {
@@ -37,7 +43,9 @@ public sealed class RowViewTests
         }
     }
 
-    /// <summary>The bytes on disk and wire, frozen: docs/internals/formats/row.md.</summary>
+    /// <summary>
+    /// These bytes are stored on disk and sent between nodes. See <c>docs/internals/formats/row.md</c>.
+    /// </summary>
     [Fact]
     public void Encodings_are_frozen()
     {
@@ -55,7 +63,9 @@ public sealed class RowViewTests
         Hex(set.Merge(Write(to => RowWriter.Expiry(to, V(9), V(2), RowKind.String, 300))))
             .ShouldBe("B1" + "0200000000000000" + "0100000000000000" + "AC02" + "01" + "1100" + "0135");
         var hash = new RowModel([(V(2), RowKind.Hash)], [], [new(RowKind.Hash, "f", V(9), "v"), new(RowKind.Hash, "g", V(3), null)]);
-        Hex(hash.Encode()).ShouldBe("92" + "0200000000000000" + "0100000000000000" + "02" + "02" + "0166" + "0176" + "2A" + "0300000000000000" + "0100000000000000" + "0167");
+        Hex(hash.Encode()).ShouldBe(
+            "92" + "0200000000000000" + "0100000000000000" + "02" + "02" + "0166" + "0176"
+            + "2A" + "0300000000000000" + "0100000000000000" + "0167");
         Hex(hash.Encode().Merge(EncodedRow.Absent)).ShouldBe(Hex(hash.Encode()));
     }
 

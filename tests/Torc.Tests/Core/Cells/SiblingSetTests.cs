@@ -5,7 +5,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells;
 
-/// <summary>Copies put, delete and exchange rows in any order, beside a model in which each put lists all that its writer had seen.</summary>
+/// <summary>
+/// Replicas write, delete and exchange a key with siblings (concurrent values) in random order. The result is compared
+/// with a model in which each write removes exactly the values that its writer had read.
+/// </summary>
 public sealed class SiblingSetTests
 {
     private const int Copies = 4;

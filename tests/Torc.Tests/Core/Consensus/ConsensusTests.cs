@@ -4,12 +4,16 @@ using Torc.Core.Consensus;
 
 namespace Torc.Tests.Core.Consensus;
 
+/// <summary>Tests the Paxos instance that decides each epoch of the cluster map.</summary>
 public sealed class ConsensusTests
 {
     private static readonly Electorate Three = new(7, [new(0, 10), new(1, 11), new(2, 12)]);
     private static readonly byte[] One = [1], Other = [2];
 
-    /// <summary>Every fault but lost majorities; the world itself fails when two values are decided.</summary>
+    /// <summary>
+    /// Injects every kind of fault except wiping a majority of the voters. <see cref="VotingWorld"/> itself fails the
+    /// test if two different values are decided.
+    /// </summary>
     [Fact]
     public void One_value_is_decided_whatever_happens_and_one_is_when_a_majority_talks()
     {
@@ -41,8 +45,8 @@ public sealed class ConsensusTests
             decidedBeforeCalm += world.Decided is null ? 0 : 1;
             Heal(world, $"seed {seed}");
         }
-        decidedBeforeCalm.ShouldBeGreaterThan(300, "the storm lets some through");
-        decidedBeforeCalm.ShouldBeLessThan(1_400, "and holds some up");
+        decidedBeforeCalm.ShouldBeGreaterThan(300, "some runs should decide despite the faults");
+        decidedBeforeCalm.ShouldBeLessThan(1_400, "the faults should block some runs");
     }
 
     private static void Heal(VotingWorld world, string context)
@@ -97,7 +101,7 @@ public sealed class ConsensusTests
         var acceptor = new Acceptor(new Voter(1, 11), Three, null);
         acceptor.Receive(Ask(ConsensusKind.Prepare, 5), 0);
         acceptor.Receive(Ask(ConsensusKind.Prepare, 3), 2);
-        acceptor.TakeAnswer(out _, out _).ShouldBeFalse("neither the promise nor the refusal that tells of it");
+        acceptor.TakeAnswer(out _, out _).ShouldBeFalse("the promise and the rejection that reveals it must both wait");
         acceptor.TakeUnsaved(out AcceptorState first, out ulong number).ShouldBeTrue();
         first.Promised.Round.ShouldBe(5UL);
         acceptor.Receive(Ask(ConsensusKind.Accept, 6, One), 0);
@@ -230,7 +234,7 @@ public sealed class ConsensusTests
         }
         bytes.Clear();
         new ConsensusMessage(ConsensusKind.Accept, 7, new Voter(2, 9), new Ballot(3, Actor.Of(1, 5)), Ballot.None, default).Encode(bytes);
-        ConsensusMessage.TryDecode(bytes.Written, out _).ShouldBeFalse("nothing cannot be accepted");
+        ConsensusMessage.TryDecode(bytes.Written, out _).ShouldBeFalse("an Accept must carry a value");
     }
 
     private static Proposer NewProposer() => new(new Voter(0, 10), Actor.Of(0, 1), Three, new ProposerTunables(), new SeededRandom(1));

@@ -5,8 +5,8 @@ using Torc.Core.Consensus;
 namespace Torc.Tests.Core.Consensus;
 
 /// <summary>
-/// Nodes that vote and propose through a network that loses, repeats and reorders, on disks that keep only what was saved in time, with
-/// virtual time. Keeps the account of what was decided and fails when two values were.
+/// Simulates Paxos acceptors and proposers in virtual time. The network drops, duplicates and reorders messages, and a
+/// crash loses all unsaved state. The test fails if two different values are ever decided.
 /// </summary>
 internal sealed class VotingWorld
 {
@@ -38,7 +38,7 @@ internal sealed class VotingWorld
 
     private Instant Now => new(_micros, 0);
 
-    /// <summary>Saved states are gone and the birth is another one.</summary>
+    /// <summary>Erases the node's saved state and restarts it with a new birth, the ID of its data directory.</summary>
     public void Wipe(int id)
     {
         Machine machine = _machines[id];
@@ -55,7 +55,9 @@ internal sealed class VotingWorld
 
     public bool IsUp(int id) => _machines[id].IsUp;
 
-    /// <summary>A value that says who wished it and when, so that no two are alike.</summary>
+    /// <summary>
+    /// Proposes a unique value, made from the node ID and a counter, if the node is up and has no active proposal.
+    /// </summary>
     public void Propose(int id)
     {
         if (_machines[id] is { IsUp: true, Proposer.Outcome: ProposalOutcome.Idle or ProposalOutcome.GaveUp } machine)
@@ -96,10 +98,15 @@ internal sealed class VotingWorld
         machine.IsUp = true;
         machine.Acceptor = new Acceptor(machine.Self, _electorate, saved);
         var tunables = new ProposerTunables { AttemptTimeoutMs = 100, BackoffMs = 20, BackoffMaxMs = 1_000 };
-        machine.Proposer = new Proposer(machine.Self, Actor.Of(machine.Self.Node, ++_runs), _electorate, tunables, _random.Fork($"{machine.Self.Node}/{_runs}"));
+        machine.Proposer = new Proposer(
+            machine.Self, Actor.Of(machine.Self.Node, ++_runs), _electorate, tunables,
+            _random.Fork($"{machine.Self.Node}/{_runs}"));
     }
 
-    /// <summary>Saves now or later, and lets out what may leave; a crash in between loses both.</summary>
+    /// <summary>
+    /// Saves the acceptor's state, unless that is randomly delayed, and sends the messages that are ready. A crash
+    /// during the save loses both the state and the replies that depend on it.
+    /// </summary>
     private void Flush(Machine machine)
     {
         if (_random.Chance(0.7) && machine.Acceptor.TakeUnsaved(out AcceptorState state, out ulong number))

@@ -6,7 +6,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Core.Feeds;
 
-/// <summary>Feeds in the cluster map, and the names of their rows.</summary>
+/// <summary>
+/// Tests change feeds in the cluster map, and the key names of their streams and outboxes. An outbox holds a key's
+/// changes until they are relayed to a stream.
+/// </summary>
 public sealed class FeedMapTests
 {
     private static readonly FeedDefinition Feed = new(0, "f", 2, 0, [(byte)'p'])

@@ -8,7 +8,9 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Core.Healing;
 
-/// <summary>Node 0 joined in rack A, and has restarted in rack B.</summary>
+/// <summary>
+/// Tests how the cluster map is corrected when node 0, which joined in rack A, has restarted in rack B.
+/// </summary>
 public sealed class RackCorrectionTests
 {
     private const int Partitions = 64;

@@ -8,7 +8,10 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Core.Healing;
 
-/// <summary>One healer that looks at snapshots, once a second. Node 1 is the one that dies.</summary>
+/// <summary>
+/// Feeds a self-healer one cluster snapshot per second. Node 1 is the node that fails. An inquiry asks the platform
+/// whether a node's machine is permanently gone.
+/// </summary>
 public sealed class SelfHealerTests : IMachineCheck
 {
     private const ushort Dead = 1;
@@ -99,7 +102,7 @@ public sealed class SelfHealerTests : IMachineCheck
         _down.Remove(2);
 
         Run(29).ShouldBeNull();
-        _inquiries.Count.ShouldBe(1, "the other node of a partition may be about to return too");
+        _inquiries.Count.ShouldBe(1, "after a network partition, node 1 may be about to return too");
         Run(1).ShouldBeNull();
 
         _inquiries.Count.ShouldBe(2);
@@ -168,7 +171,9 @@ public sealed class SelfHealerTests : IMachineCheck
     private static ClusterMap MapOf(int nodes, int replicas) =>
         Planner.Create(SampleCluster.Nodes(nodes), 64, replicas, SampleCluster.Keyspaces, out _);
 
-    /// <summary>Returns the first map that is proposed within this time.</summary>
+    /// <summary>
+    /// Runs the healer for the given time, and returns the first cluster map that it proposes, or null.
+    /// </summary>
     private ClusterMap? Run(int seconds)
     {
         for (long end = _seconds + seconds; _seconds < end;)

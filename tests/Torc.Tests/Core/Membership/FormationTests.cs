@@ -5,6 +5,10 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Core.Membership;
 
+/// <summary>
+/// Tests cluster formation, in which the nodes listed in <c>--first-nodes</c> exchange greetings and derive the same
+/// initial cluster map. A node's "birth" is the ID of its data directory, which changes when the disk is wiped.
+/// </summary>
 public sealed class FormationTests
 {
     [Fact]
@@ -72,7 +76,7 @@ public sealed class FormationTests
         one.Hear(two.Greet());
         two.Hear(one.Greet()).ShouldBe(FormationOutcome.Made);
         Formation wiped = Fresh(settings, 1, birth: 99);
-        wiped.Hear(one.Greet()).ShouldBe(FormationOutcome.Waiting, "the other has not met the map yet");
+        wiped.Hear(one.Greet()).ShouldBe(FormationOutcome.Waiting, "the other node does not have the map yet");
         one.Hear(two.Greet());
         wiped.Hear(one.Greet()).ShouldBe(FormationOutcome.AdoptedAfterWipe);
         wiped.Map!.Bytes().ShouldBe(one.Map!.Bytes());
@@ -105,7 +109,7 @@ public sealed class FormationTests
         one.Begin().ShouldBe(FormationOutcome.Impossible);
         one.Problem.ShouldContain("No node is in data center elsewhere");
         one.Map.ShouldBeNull();
-        one.Begin().ShouldBe(FormationOutcome.Waiting, "it was said once");
+        one.Begin().ShouldBe(FormationOutcome.Waiting, "the failure is reported only once");
         Formation old = Fresh(settings with { LevelMax = ClusterLevel.Oldest }, 0, 1);
         old.Begin().ShouldBe(FormationOutcome.Impossible);
         old.Problem.ShouldContain("requires cluster level 3");
@@ -153,7 +157,10 @@ public sealed class FormationTests
         fourth.Hear(other.Greet()).ShouldBe(FormationOutcome.ForeignCluster, "another cluster id");
     }
 
-    /// <summary>Lost and late greetings, crashes that keep and that lose the disk: never two maps, and in the end one everywhere.</summary>
+    /// <summary>
+    /// Greetings are lost and delayed, and nodes crash with or without losing their disks. There must never be two
+    /// different maps, and all nodes must eventually have the same one.
+    /// </summary>
     [Fact]
     public void Never_two_clusters_whatever_happens()
     {
@@ -164,7 +171,7 @@ public sealed class FormationTests
                 world.Step(isCalm: false);
             for (int step = 0; step < 300; step++)
                 world.Step(isCalm: true);
-            world.Clusters().ShouldHaveSingleItem($"seed {seed}: one map everywhere after calm").ShouldNotBeNull();
+            world.Clusters().ShouldHaveSingleItem($"seed {seed}: all nodes must end with the same map").ShouldNotBeNull();
         }
     }
 
@@ -198,8 +205,9 @@ public sealed class FormationTests
     private static Formation Fresh(FormationSettings settings, int id, ulong birth) => new(settings, Self(id, birth), null);
 
     /// <summary>
-    /// Nodes whose disk is (birth, map); greetings in flight may be lost, doubled, or arrive much later. Connections end
-    /// with the receiver's process, and nothing is taken from an older run of a sender than the newest heard.
+    /// Simulates nodes that persist only their birth and their map. Greetings may be lost, duplicated or delayed. A
+    /// restart drops the greetings in flight to that node, and a receiver ignores a sender's earlier runs once it has
+    /// heard from a later one.
     /// </summary>
     private sealed class World
     {
@@ -226,7 +234,9 @@ public sealed class FormationTests
             _nodes = [.. Enumerable.Range(0, count).Select(id => Fresh(_settings, id, _births[id]))];
         }
 
-        /// <summary>The distinct maps by cluster id, which is a hash of the map; null stands for nodes without one.</summary>
+        /// <summary>
+        /// Returns the distinct cluster IDs, which are hashes of the maps. Null stands for nodes without a map.
+        /// </summary>
         public List<ulong?> Clusters() => [.. _nodes.Select(node => node.Map?.ClusterId).Distinct()];
 
         public void Step(bool isCalm)
@@ -251,7 +261,9 @@ public sealed class FormationTests
             Clusters().Count(cluster => cluster is not null).ShouldBeLessThanOrEqualTo(1, _context);
         }
 
-        /// <summary>One disk at most is lost, so that somebody always remembers.</summary>
+        /// <summary>
+        /// Restarts a node, sometimes with an empty disk. Only one node is ever wiped, so the others keep their state.
+        /// </summary>
         private void Restart(int id)
         {
             if (_random.Chance(0.3) && (_wiped.Count == 0 || _wiped.Contains(id)))

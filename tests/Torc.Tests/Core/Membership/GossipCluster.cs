@@ -7,8 +7,9 @@ using Torc.Core.Replication;
 namespace Torc.Tests.Core.Membership;
 
 /// <summary>
-/// Gossiping machines in virtual time: a message arrives a random number of steps after it was sent, unless the link is cut or an end
-/// is dead. A map is durable, and used, a step after it came. Counts the bytes that each node sends, frames included.
+/// Simulates gossiping nodes in virtual time. A message arrives after a random number of steps, unless its link is cut
+/// or its receiver is dead. A node persists and adopts a new cluster map one step after receiving it. The bytes that
+/// each node sends are counted, including frame headers.
 /// </summary>
 internal sealed class GossipCluster
 {
@@ -54,7 +55,7 @@ internal sealed class GossipCluster
 
     public int Messages { get; private set; }
 
-    /// <summary>A new run of a node; its wall clock may be off.</summary>
+    /// <summary>Starts or restarts a node, optionally with a wrong wall clock.</summary>
     public void Start(int node, long clockErrorMs = 0)
     {
         _runs[node]++;
@@ -76,7 +77,7 @@ internal sealed class GossipCluster
     public bool EverybodySees(int node, bool live) =>
         !Enumerable.Range(0, _nodes.Length).Any(other => other != node && !_dead.Contains(other) && _nodes[other].IsLive((ushort)node) != live);
 
-    /// <summary>Opinions of living nodes about living nodes that are wrong now.</summary>
+    /// <summary>Counts the pairs of live nodes in which one wrongly considers the other down.</summary>
     public int WrongOpinions()
     {
         int wrong = 0;
@@ -88,7 +89,7 @@ internal sealed class GossipCluster
         return wrong;
     }
 
-    /// <summary>Lets time pass until the condition holds; gives the milliseconds that took, or -1.</summary>
+    /// <summary>Advances time until the condition holds. Returns the elapsed milliseconds, or -1 on timeout.</summary>
     public long Until(Func<bool> condition, int millisecondsMax)
     {
         for (long began = _step; (_step - began) * StepMs < millisecondsMax; Step())
@@ -102,10 +103,14 @@ internal sealed class GossipCluster
     public void Elapse(int milliseconds) => Until(static () => false, milliseconds);
 
     public static ClusterMap MakeMap(int nodes) => Planner.Create(
-        [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo((ushort)id, $"10.0.{id / 256}.{id % 256}:7379", $"10.0.{id / 256}.{id % 256}", 6379, 8379, "dc1", $"rack{id % 20}", 100, StableHash.Hash64([(byte)id, (byte)(id >> 8)])))],
+        [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo(
+            (ushort)id, $"10.0.{id / 256}.{id % 256}:7379", $"10.0.{id / 256}.{id % 256}",
+            6379, 8379, "dc1", $"rack{id % 20}", 100, StableHash.Hash64([(byte)id, (byte)(id >> 8)])))],
         256, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
 
-    /// <summary>The same map in the next epoch, with the replicas of one partition in another order.</summary>
+    /// <summary>
+    /// Returns the map of the next epoch, which differs only in the order of one partition's replicas.
+    /// </summary>
     public static ClusterMap Next(ClusterMap map)
     {
         var draft = ClusterMapDraft.After(map);

@@ -3,7 +3,9 @@ using Torc.Core.Membership;
 
 namespace Torc.Tests.Core.Membership;
 
-/// <summary>A thousand nodes that only gossip: no link breaks to tell of a death.</summary>
+/// <summary>
+/// Simulates a thousand nodes that detect failures by gossip alone, without the help of broken connections.
+/// </summary>
 public sealed class GossipScaleTests(ITestOutputHelper output)
 {
     private const int Nodes = 1_000;
@@ -32,14 +34,16 @@ public sealed class GossipScaleTests(ITestOutputHelper output)
         double whileDeath = cluster.SentBytes.Max() * 1_000.0 / deathMs;
         int wrong = cluster.WrongOpinions();
 
-        output.WriteLine($"quiet {quiet:F0} B/s; map known after {mapMs} ms at {whileMap:F0} B/s; death after {deathMs} ms at {whileDeath:F0} B/s; wrong opinions {wrong}");
+        output.WriteLine(
+            $"quiet {quiet:F0} B/s; map known after {mapMs} ms at {whileMap:F0} B/s; "
+            + $"death after {deathMs} ms at {whileDeath:F0} B/s; false positives {wrong}");
         mapMs.ShouldBeInRange(1, KnownWithinMs - 1);
         deathMs.ShouldBeInRange(1, KnownWithinMs - 1);
         new[] { quiet, whileMap, whileDeath }.ShouldAllBe(static rate => rate < BytesPerSecondMax);
         wrong.ShouldBe(0);
     }
 
-    /// <summary>What the node that sent most sent a second.</summary>
+    /// <summary>Runs the cluster, and returns the highest send rate of any node in bytes per second.</summary>
     private static double Measure(GossipCluster cluster, int milliseconds)
     {
         Array.Clear(cluster.SentBytes);

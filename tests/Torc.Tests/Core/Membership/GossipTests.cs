@@ -49,14 +49,16 @@ public sealed class GossipTests
         var cluster = new GossipCluster(4, 6);
         cluster.Elapse(10_000);
         cluster.Kill(3);
-        cluster.Elapse(1_500); // what others still pass on of its last counters has arrived
+        cluster.Elapse(1_500); // let its last heartbeats finish spreading
         cluster[0].OpinionOf(3).ShouldBe(PeerOpinion.Up);
         cluster.Suspect(0, 3);
         cluster.Elapse(new PeerHealthTunables().ProbeTimeoutMs + cluster.StepMs);
         cluster[0].OpinionOf(3).ShouldBe(PeerOpinion.Down);
     }
 
-    /// <summary>Opinions are not sent: what one node believes of another changes nothing at a third.</summary>
+    /// <summary>
+    /// Nodes gossip heartbeats but not verdicts, so one node's view of a peer does not affect any other node.
+    /// </summary>
     [Fact]
     public void Others_do_not_take_over_an_opinion()
     {
@@ -70,7 +72,7 @@ public sealed class GossipTests
         cluster.Cut(0, 3);
         cluster.Cut(3, 0);
         cluster.Elapse(20_000);
-        cluster[0].IsLive(3).ShouldBeFalse("it hears of nobody");
+        cluster[0].IsLive(3).ShouldBeFalse("node 0 is isolated");
         cluster[1].IsLive(3).ShouldBeTrue();
         cluster[3].IsLive(1).ShouldBeTrue();
         cluster.Heal();

@@ -25,7 +25,7 @@ public sealed class PeerHealthTests
         _health.IsUp(1, At(1_200)).ShouldBeFalse("a late message does not bring a link back");
         _health.LinkUp(1, At(5_000));
         _health.IsUp(1, At(5_000)).ShouldBeTrue();
-        _health.IsUp(0, At(9_000_000)).ShouldBeTrue("a node is up to itself");
+        _health.IsUp(0, At(9_000_000)).ShouldBeTrue("a node always considers itself up");
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class PeerHealthTests
         _health.ClockOffsetMs(1, At(0, 1_000)).ShouldBe(505);
         for (int sample = 0; sample < 9; sample++)
             _health.ObserveClock(1, 1_000, 0, At(0, 1_000));
-        _health.ClockOffsetMs(1, At(0, 1_000)).ShouldBe(0, "old samples leave");
+        _health.ClockOffsetMs(1, At(0, 1_000)).ShouldBe(0, "old samples are discarded");
         _health.ClockOffsetMs(7, At(0, 1_000)).ShouldBe(0);
     }
 
@@ -64,7 +64,8 @@ public sealed class PeerHealthTests
             _health.ObserveClock((ushort)(peer + 1), 50_000 + offsets[peer], 0, At(0, 50_000));
         }
         (_health.AgreedClock(500, At(0, 50_000), null).ErrorMsOf(At(0, 50_000)) == 0).ShouldBe(trusted);
-        (_health.AgreedClock(500, At(10_000, 60_000), null).ErrorMsOf(At(10_000, 60_000)) == 0).ShouldBe(trusted, "clocks of peers that are down go on");
+        (_health.AgreedClock(500, At(10_000, 60_000), null).ErrorMsOf(At(10_000, 60_000)) == 0)
+            .ShouldBe(trusted, "the clocks of peers that are down are extrapolated");
     }
 
     [Fact]
@@ -85,14 +86,14 @@ public sealed class PeerHealthTests
         AgreedClock agreed = _health.AgreedClock(500, At(0, 50_000), null);
         agreed.Correct(At(1_000, 51_100)).ShouldBe(At(1_000, 51_100), "near enough");
         agreed.Correct(At(2_000, 3_652_000)).ShouldBe(At(2_000, 52_010));
-        agreed.Correct(At(3_000, 53_000)).ShouldBe(At(3_000, 53_000), "it was set right");
+        agreed.Correct(At(3_000, 53_000)).ShouldBe(At(3_000, 53_000), "the clock was corrected");
         agreed.ErrorMsOf(At(3_000, 3_000)).ShouldBe(-50_010);
     }
 
     [Fact]
     public void Latency_follows_the_answers()
     {
-        _health.LatencyMicros(1).ShouldBe(0, "unknown, to be tried");
+        _health.LatencyMicros(1).ShouldBe(0, "an unmeasured peer counts as fast, so that it gets tried");
         _health.ObserveLatency(1, 1_000);
         _health.LatencyMicros(1).ShouldBe(1_000);
         for (int answer = 0; answer < 50; answer++)

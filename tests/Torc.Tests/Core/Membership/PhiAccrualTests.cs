@@ -9,7 +9,7 @@ public sealed class PhiAccrualTests
     [Fact]
     public void Phi_is_about_the_exponent_of_the_normal_tail()
     {
-        PhiAccrual.Phi(0).ShouldBe(Math.Log10(2), 0.001, "half of all come later than the mean");
+        PhiAccrual.Phi(0).ShouldBe(Math.Log10(2), 0.001, "half of all heartbeats arrive later than the mean");
         PhiAccrual.Phi(1.2816).ShouldBe(1, 0.02);
         PhiAccrual.Phi(3.0902).ShouldBe(3, 0.1);
         PhiAccrual.Phi(Deviations).ShouldBe(8, 0.001);

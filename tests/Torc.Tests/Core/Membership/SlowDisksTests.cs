@@ -15,7 +15,8 @@ public sealed class SlowDisksTests
         Judge(200_000, SlowDisks.SlowAfterMicros - 1_000_000).ShouldBeFalse("it may be a hiccup");
         Judge(1_000, 1_000_000).ShouldBeFalse();
         Judge(200_000, SlowDisks.SlowAfterMicros + 1_000_000).ShouldBeTrue();
-        Judge(SlowDisks.SlowFromMicros - 1, 2 * SlowDisks.FastAfterMicros).ShouldBeTrue("not half as fast as it takes to be slow");
+        Judge(SlowDisks.SlowFromMicros - 1, 2 * SlowDisks.FastAfterMicros)
+            .ShouldBeTrue("recovery requires a sync time below half of the threshold");
         Judge(1_000, SlowDisks.FastAfterMicros - 1_000_000).ShouldBeTrue();
         Judge(1_000, SlowDisks.FastAfterMicros + 1_000_000).ShouldBeFalse();
     }

@@ -7,11 +7,13 @@ namespace Torc.Tests.Core.Membership;
 
 public class WhereaboutsTests
 {
-    private static readonly ClusterMap Map = Planner.Create([.. Enumerable.Range(0, 3).Select(static id => SampleCluster.Node(id))], 8, 3, SampleCluster.Keyspaces, out _);
+    private static readonly ClusterMap Map = Planner.Create(
+        [.. Enumerable.Range(0, 3).Select(static id => SampleCluster.Node(id))], 8, 3, SampleCluster.Keyspaces, out _);
 
     [Fact]
     public void A_node_that_is_where_the_map_says_changes_nothing() =>
-        AddressCorrection.Correct(Map, SampleCluster.Node(1), Told("x:1", "y:1"), Nobody).ShouldBeNull("whatever it was told");
+        AddressCorrection.Correct(Map, SampleCluster.Node(1), Told("x:1", "y:1"), Nobody)
+            .ShouldBeNull("the first-nodes setting is irrelevant");
 
     [Fact]
     public void A_node_that_moved_changes_its_own_place_alone()
@@ -19,7 +21,7 @@ public class WhereaboutsTests
         NodeInfo self = SampleCluster.Node(1) with { PeerAddress = "x:1", Host = "x", RespPort = 1, HttpPort = 2, DataCentre = "elsewhere", Weight = 7 };
         ClusterMap next = AddressCorrection.Correct(Map, self, Told("x:1", SampleCluster.Node(0).PeerAddress), Nobody)!;
         next.Epoch.ShouldBe(Map.Epoch + 1);
-        next.Level.ShouldBe(Map.Level, "members of the version before read it");
+        next.Level.ShouldBe(Map.Level, "nodes of the previous release must be able to read the map");
         next.NodeOf(1).ShouldBe(SampleCluster.Node(1) with { PeerAddress = "x:1", Host = "x", RespPort = 1, HttpPort = 2 });
         next.NodeOf(0).ShouldBe(Map.NodeOf(0));
         next.NodeOf(2).ShouldBe(Map.NodeOf(2));
@@ -34,7 +36,7 @@ public class WhereaboutsTests
     public void A_node_that_the_map_has_with_other_data_says_nothing() =>
         AddressCorrection.Correct(Map, SampleCluster.Node(1) with { PeerAddress = "x:1", Birth = 4711 }, Told(), Nobody).ShouldBeNull();
 
-    /// <summary>A copy of the cluster must not find the original by the map.</summary>
+    /// <summary>A clone of the cluster must not connect to the original through the addresses in its map.</summary>
     [Fact]
     public void When_all_have_moved_the_map_forgets_where_the_others_were()
     {
@@ -43,21 +45,27 @@ public class WhereaboutsTests
         ClusterMap next = AddressCorrection.Correct(Map, self, Told("x:1", "y:1", "z:1"), static of => of == 2 ? "z:1" : null)!;
         next.Nodes.Select(static node => node.PeerAddress).ShouldBe(["", "y:1", ""]);
         NodeInfo other = SampleCluster.Node(2) with { PeerAddress = "z:1" };
-        AddressCorrection.Correct(next, other, Told("x:1", "y:1", "z:1"), static of => of == 1 ? "y:1" : null)!.Nodes.Select(static node => node.PeerAddress).ShouldBe(["", "y:1", "z:1"]);
+        AddressCorrection.Correct(next, other, Told("x:1", "y:1", "z:1"), static of => of == 1 ? "y:1" : null)!
+            .Nodes.Select(static node => node.PeerAddress).ShouldBe(["", "y:1", "z:1"]);
     }
 
     [Fact]
     public void A_node_that_was_told_nobody_else_looks_where_the_others_were() =>
         AddressCorrection.HaveAllMoved(Map, SampleCluster.Node(1) with { PeerAddress = "y:1" }, Told("y:1")).ShouldBeFalse();
 
-    /// <summary>The nodes move one after the other, each with the list of always: the last one finds none of it in the map.</summary>
+    /// <summary>
+    /// The nodes move one at a time and keep their original <c>--first-nodes</c> list, so the last node to move finds
+    /// none of the listed peers in the map. It must not conclude that it belongs to a clone of the cluster.
+    /// </summary>
     [Fact]
     public void A_node_that_was_told_the_first_nodes_as_ever_looks_where_the_others_are()
     {
         string[] founders = [.. Map.Nodes.Select(static node => node.PeerAddress)];
         ClusterMap moved = Map;
         foreach (int id in (int[])[1, 2])
-            moved = AddressCorrection.Correct(moved, SampleCluster.Node(id) with { PeerAddress = $"new:{id}" }, Told(founders) with { Founders = founders }, Nobody)!;
+            moved = AddressCorrection.Correct(
+                moved, SampleCluster.Node(id) with { PeerAddress = $"new:{id}" },
+                Told(founders) with { Founders = founders }, Nobody)!;
         NodeInfo last = SampleCluster.Node(0) with { PeerAddress = "new:0" };
         AddressCorrection.HaveAllMoved(moved, last, Told(founders) with { Founders = founders }).ShouldBeFalse();
     }

@@ -3,6 +3,7 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>Tests proportional apportionment, which divides seats (replicas) among parties (nodes) by weight.</summary>
 public sealed class ApportionmentTests
 {
     [Fact]
@@ -23,7 +24,9 @@ public sealed class ApportionmentTests
                 for (int other = 0; other < parties; other++)
                 {
                     if (shares[other] < caps[other])
-                        (shares[party] - 1.0).ShouldBeLessThanOrEqualTo((shares[other] + 1.0) * weights[party] / weights[other] + 1e-9, $"seed {seed}: nobody is far ahead of one with room");
+                        (shares[party] - 1.0).ShouldBeLessThanOrEqualTo(
+                            (shares[other] + 1.0) * weights[party] / weights[other] + 1e-9,
+                            $"seed {seed}: no party may be far ahead of one that is below its cap");
                 }
             }
         }

@@ -30,7 +30,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>The figures of docs/internals/topology-changes.md.</summary>
+    /// <summary>Produces the figures in <c>docs/internals/topology-changes.md</c>.</summary>
     [Theory]
     [InlineData(3, 256)]
     [InlineData(3, 1024)]
@@ -210,7 +210,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
 
         ClusterMap without = ChangeSamples.Run(ChangePlanner.Plan(map, new ChangeRequest.Leave([2])), "two are left");
         Refusal(without, new ChangeRequest.Join([SampleCluster.Node(2)])).ShouldContain("former member");
-        without.NextNodeId().ShouldBe(3, "2 was given once");
+        without.NextNodeId().ShouldBe(3, "node IDs are never reused");
     }
 
     [Fact]
@@ -218,11 +218,13 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     {
         ClusterMap map = Planner.Create([.. Enumerable.Range(0, 3).Select(id => SampleCluster.Node(id, 1, "dc1", $"rack{id + 1}"))], 256, 3, [], out _);
 
-        PlacementPlan crowded = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(8, 1, "dc1", "rack1"), SampleCluster.Node(9, 1, "dc1", "rack1")]));
+        PlacementPlan crowded = ChangePlanner.Plan(
+            map, new ChangeRequest.Join([SampleCluster.Node(8, 1, "dc1", "rack1"), SampleCluster.Node(9, 1, "dc1", "rack1")]));
         crowded.Warnings.ShouldContain(warning => warning.StartsWith("Nodes 0, 3, 4 share rack dc1/rack1",
             StringComparison.Ordinal) && warning.Contains("its own --rack"));
 
-        PlacementPlan spread = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(8, 1, "dc1", "rack4"), SampleCluster.Node(9, 1, "dc1", "rack5")]));
+        PlacementPlan spread = ChangePlanner.Plan(
+            map, new ChangeRequest.Join([SampleCluster.Node(8, 1, "dc1", "rack4"), SampleCluster.Node(9, 1, "dc1", "rack5")]));
         spread.Warnings.ShouldBeEmpty();
     }
 

@@ -5,10 +5,13 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
-/// <summary>Clusters to change, and what has to be true of each map on the way.</summary>
+/// <summary>Random clusters for tests of topology changes, and assertions on the resulting cluster maps.</summary>
 internal static class ChangeSamples
 {
-    /// <summary>2 to 60 nodes, 64 to 512 partitions, 1 to 5 copies; half of them with data centres and racks, half with weights.</summary>
+    /// <summary>
+    /// Creates a cluster with 2 to 60 nodes, 64 to 512 partitions and 1 to 5 replicas. About half of the clusters have
+    /// several data centers or racks, and half have unequal weights.
+    /// </summary>
     public static ClusterMap Cluster(SeededRandom random, out string context)
     {
         int nodes = random.Chance(0.5) ? 2 + random.Below(8) : 2 + random.Below(59);
@@ -21,7 +24,7 @@ internal static class ChangeSamples
         return Planner.Create(members, partitions, copies, SampleCluster.Keyspaces, out _);
     }
 
-    /// <summary>Like one of the members, so in a rack that there is.</summary>
+    /// <summary>Creates a node to join, with the weight, data center and rack of a random member.</summary>
     public static NodeInfo Newcomer(SeededRandom random, ClusterMap map, int number)
     {
         NodeInfo like = map.Nodes[random.Below(map.Nodes.Count)];
@@ -32,7 +35,9 @@ internal static class ChangeSamples
 
     public static int Held(ClusterMap map, ushort node) => Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node));
 
-    /// <summary>Runs a plan to its end, some moves at a time; every map on the way is made, and so checked, in full.</summary>
+    /// <summary>
+    /// Runs a plan to completion in batches of moves. Every intermediate map is built, which also validates it.
+    /// </summary>
     public static ClusterMap Run(PlacementPlan plan, string context)
     {
         plan.Refusal.ShouldBeNull(context);
@@ -53,7 +58,9 @@ internal static class ChangeSamples
         return map;
     }
 
-    /// <summary>Distinct data centres when there are enough for all copies, and distinct racks in each.</summary>
+    /// <summary>
+    /// Asserts that each partition's replicas are in distinct data centers and racks, where there are enough of them.
+    /// </summary>
     public static void ShouldBeApart(ClusterMap map, string context)
     {
         int copies = map.ReplicasOf(0).Length;
@@ -72,7 +79,10 @@ internal static class ChangeSamples
         }
     }
 
-    /// <summary>Within some replicas of the share by weight, unless the plan says that failure domains stand against it.</summary>
+    /// <summary>
+    /// Asserts that each node's replica count is within the tolerance of its share by weight. Clusters with several
+    /// failure domains are exempt, because spreading replicas takes priority over weights.
+    /// </summary>
     public static void ShouldBeNearShares(ClusterMap map, PlacementPlan plan, int tolerance, string context)
     {
         if (plan.Warnings.Any(warning => warning.Contains("over weights")))

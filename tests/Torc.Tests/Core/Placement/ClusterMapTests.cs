@@ -23,7 +23,9 @@ public sealed class ClusterMapTests
         }
     }
 
-    /// <summary>The bytes on disk and wire, frozen: docs/internals/formats/cluster-map.md.</summary>
+    /// <summary>
+    /// These bytes are stored on disk and sent between nodes. See <c>docs/internals/formats/cluster-map.md</c>.
+    /// </summary>
     [Fact]
     public void Encoding_is_frozen()
     {
@@ -37,7 +39,7 @@ public sealed class ClusterMapTests
         hex[..2].ShouldBe("02");
     }
 
-    /// <summary>From level 3 on.</summary>
+    /// <summary>This encoding exists from cluster level 3 on.</summary>
     [Fact]
     public void Encoding_with_a_number_for_each_data_centre_is_frozen()
     {
@@ -46,7 +48,9 @@ public sealed class ClusterMapTests
         ClusterMap map = Planner.Create([node], 1, copies, SampleCluster.Keyspaces, out _);
         string hex = Convert.ToHexString(map.Bytes());
         hex[..2].ShouldBe("09");
-        hex[18..].ShouldStartWith("0100000000000000" + "01000000" + "05" + "02" + "0100000061" + "02" + "0100000064" + "03" + "0100" + "0300" + "0807060504030201");
+        hex[18..].ShouldStartWith(
+            "0100000000000000" + "01000000" + "05" + "02" + "0100000061" + "02" + "0100000064" + "03"
+            + "0100" + "0300" + "0807060504030201");
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
         read!.Copies.ShouldBe(copies);
         read.Bytes().ShouldBe(map.Bytes());
@@ -61,7 +65,10 @@ public sealed class ClusterMapTests
         ClusterMap.TryDecode(bytes, out _).ShouldBeTrue();
     }
 
-    /// <summary>From level 5 on, and only when some are not at home: a map without SWAPDB reads as before.</summary>
+    /// <summary>
+    /// From cluster level 5 on, a map can end with optional sections: the database mapping of SWAPDB, and then the ACL
+    /// users. A map that needs neither keeps the older encoding.
+    /// </summary>
     [Fact]
     public void Encoding_of_users_is_frozen()
     {
@@ -98,10 +105,12 @@ public sealed class ClusterMapTests
         ChangeSteps.SwapKeyspaces(swapped, 15, 1).Bytes().Length.ShouldBe(map.Bytes().Length);
         ClusterMap.TryDecode(swapped.Bytes(), out ClusterMap? read).ShouldBeTrue();
         (read!.Places.PlaceOf(1), read.Places.NameOf(1), read.Places.PlaceOf(254)).ShouldBe(((byte)15, (byte)15, (byte)254));
-        (read.IsSloppy(0), read.IsSloppy(15), read.IsSloppy(1)).ShouldBe((map.IsSloppy(0), map.IsSloppy(1), map.IsSloppy(15)), "settings go by the name");
+        (read.IsSloppy(0), read.IsSloppy(15), read.IsSloppy(1)).ShouldBe(
+            (map.IsSloppy(0), map.IsSloppy(1), map.IsSloppy(15)), "settings stay with the database number");
         ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Own.All], out _).ShouldBeFalse("one map has one encoding");
-        ClusterMap.TryDecode([.. swapped.Bytes()[..^1], 2], out _).ShouldBeFalse("a place is there twice");
-        Should.Throw<InvariantException>(() => ChangeSteps.SwapKeyspaces(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _, 4), 1, 15));
+        ClusterMap.TryDecode([.. swapped.Bytes()[..^1], 2], out _).ShouldBeFalse("the mapping has a duplicate");
+        Should.Throw<InvariantException>(() => ChangeSteps.SwapKeyspaces(
+            Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _, 4), 1, 15));
     }
 
     [Fact]
@@ -129,7 +138,7 @@ public sealed class ClusterMapTests
         read.IsRemoved(9).ShouldBeTrue();
         read.NodeOf(9).ShouldBeNull();
         read.IsRemoved(3).ShouldBeFalse();
-        read.NextNodeId().ShouldBe(10, "9 was given once");
+        read.NextNodeId().ShouldBe(10, "node IDs are never reused");
         Planner.Create(SampleCluster.Nodes(3), 2, 3, [], out _).IsChanging.ShouldBeFalse();
     }
 
@@ -157,7 +166,11 @@ public sealed class ClusterMapTests
         read.IsSloppy(9).ShouldBeFalse("a keyspace that is not listed is strict");
     }
 
-    public static TheoryData<string> Faults => ["removed member", "voter unknown", "voters not ascending", "no voters", "same set", "unknown node", "twice", "stage", "state", "gone before its level", "no replicas", "too many"];
+    public static TheoryData<string> Faults =>
+    [
+        "removed member", "voter unknown", "voters not ascending", "no voters", "same set", "unknown node", "twice",
+        "stage", "state", "gone before its level", "no replicas", "too many"
+    ];
 
     [Theory]
     [MemberData(nameof(Faults))]
@@ -175,9 +188,16 @@ public sealed class ClusterMapTests
             case "twice": draft.Moves[0] = new ReplicaMove(MoveStage.Pending, [0, 1, 1]); break;
             case "stage": draft.Moves[0] = new ReplicaMove((MoveStage)3, [3, 1, 2]); break;
             case "state": draft.Nodes[0] = draft.Nodes[0] with { State = (NodeState)4 }; break;
-            case "gone before its level": (draft.Level, draft.Nodes[0]) = (ClusterLevel.GoneNodes - 1, draft.Nodes[0] with { State = NodeState.Gone }); break;
+            case "gone before its level": // the state Gone at a cluster level that does not support it
+                (draft.Level, draft.Nodes[0]) =
+                    (ClusterLevel.GoneNodes - 1, draft.Nodes[0] with { State = NodeState.Gone });
+                break;
             case "no replicas": draft.Replicas[1] = []; break;
-            case "too many": draft.Nodes = SampleCluster.Nodes(20); draft.Removed = []; draft.Moves[1] = new ReplicaMove(MoveStage.Planned, [.. Enumerable.Range(3, 16).Select(id => (ushort)id)]); break;
+            case "too many":
+                draft.Nodes = SampleCluster.Nodes(20);
+                draft.Removed = [];
+                draft.Moves[1] = new ReplicaMove(MoveStage.Planned, [.. Enumerable.Range(3, 16).Select(id => (ushort)id)]);
+                break;
         }
         draft.TryToMap(out _).ShouldBeFalse();
         Should.Throw<InvariantException>(draft.ToMap);
@@ -242,7 +262,10 @@ public sealed class ClusterMapTests
         Should.Throw<InvariantException>(() => Planner.Create([SampleCluster.Node(1), SampleCluster.Node(1)], 8, 1, [], out _));
     }
 
-    /// <summary>Four nodes: 3 joins, 9 was removed; partition 0 is moving, partition 1 is to move.</summary>
+    /// <summary>
+    /// Returns a map in which node 3 is joining and node 9 was removed. The move of partition 0 has begun (pending),
+    /// and that of partition 1 has not (planned).
+    /// </summary>
     private static ClusterMap Changing()
     {
         ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _));

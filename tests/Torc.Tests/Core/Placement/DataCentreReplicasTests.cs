@@ -5,7 +5,10 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
-/// <summary>A replication factor for each data centre: exactly so many copies there, of the first map and after every change.</summary>
+/// <summary>
+/// Tests replication factors per data center. Each data center must have exactly its configured number of replicas, in
+/// the initial map and after every change.
+/// </summary>
 public sealed class DataCentreReplicasTests(ITestOutputHelper output)
 {
     private const ulong Seeds = 40;
@@ -52,21 +55,27 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>In a data centre with its own number of copies, as docs/internals/topology-changes.md says.</summary>
+    /// <summary>
+    /// Checks the claim in <c>docs/internals/topology-changes.md</c> for a data center with its own replication factor.
+    /// </summary>
     [Theory]
     [InlineData(3, 256)]
     [InlineData(5, 256)]
     [InlineData(50, 1024)]
     public void A_join_moves_its_share_of_its_data_centre_and_no_more(int nodes, int partitions)
     {
-        NodeInfo[] members = [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, 1, "dc1")), .. Enumerable.Range(0, 4).Select(id => SampleCluster.Node(100 + id, 1, "dc2"))];
+        NodeInfo[] members =
+            [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, 1, "dc1")),
+            .. Enumerable.Range(0, 4).Select(id => SampleCluster.Node(100 + id, 1, "dc2"))];
         ClusterMap map = Planner.Create(members, partitions, Wanted("dc1:3,dc2:2"), [], out IReadOnlyList<string> warnings);
         warnings.ShouldBeEmpty();
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(200, 1, "dc1")]));
         ClusterMap after = ChangeSamples.Run(plan, $"{nodes} nodes");
         ushort joined = after.Nodes[^1].Id;
         int replicas = partitions * 3;
-        output.WriteLine($"| {nodes} → {nodes + 1} of dc1 beside 4 of dc2 | {partitions} | {plan.ReplicasMoved} of {replicas} in dc1 | {(double)plan.ReplicasMoved / replicas:P2} | {1.0 / (nodes + 1):P2} |");
+        output.WriteLine(
+            $"| {nodes} → {nodes + 1} of dc1 beside 4 of dc2 | {partitions} | {plan.ReplicasMoved} of {replicas} "
+            + $"in dc1 | {(double)plan.ReplicasMoved / replicas:P2} | {1.0 / (nodes + 1):P2} |");
         plan.ReplicasMoved.ShouldBeInRange(replicas / (nodes + 1), (replicas + nodes) / (nodes + 1));
         plan.Moves.ShouldAllBe(move => move.Added.Count == 1 && move.Added[0] == joined && map.NodeOf(move.Dropped.Single())!.DataCentre == "dc1");
         plan.Warnings.ShouldBeEmpty();
@@ -84,7 +93,7 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         none.ShouldHaveSingleItem().ShouldContain("dc2 has no replicas");
         PlacementPlan last = ChangePlanner.Plan(map, new ChangeRequest.Leave([2]));
         last.Warnings.ShouldHaveSingleItem().ShouldContain("has only 0 nodes, so each key has 0 there");
-        last.ReplicasMoved.ShouldBe(0, "the copies of dc2 are not made up for elsewhere");
+        last.ReplicasMoved.ShouldBe(0, "the replicas of dc2 are not recreated in another data center");
     }
 
     [Fact]
@@ -107,7 +116,7 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         NodeInfo[] nodes = [.. Enumerable.Range(0, 6).Select(id => SampleCluster.Node(id, 1, $"dc{id % 2 + 1}"))];
         ClusterMap map = Planner.Create(nodes, 64, 4, [], out _);
         PlacementPlan same = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(Wanted("dc1:2,dc2:2")));
-        same.ReplicasMoved.ShouldBe(0, "four copies were spread so already");
+        same.ReplicasMoved.ShouldBe(0, "the four replicas were already split two and two");
         PlacementPlan more = ChangePlanner.Plan(ChangeSamples.Run(same, "2 and 2"), new ChangeRequest.ReplicationFactor(Wanted("dc1:3,dc2:1")));
         more.Moves.ShouldAllBe(move => move.Added.Count == 1 && move.Added[0] % 2 == 0 && move.Dropped.Count == 1 && move.Dropped[0] % 2 == 1);
         ClusterMap back = ChangeSamples.Run(ChangePlanner.Plan(ChangeSamples.Run(more, "3 and 1"), new ChangeRequest.ReplicationFactor(4)), "4 again");
@@ -115,13 +124,18 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         ChangeSamples.ShouldBeApart(back, "4 again");
     }
 
-    private static ReplicationFactor Wanted(string text) => ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out string problem) ? copies : throw new ArgumentException(problem);
+    private static ReplicationFactor Wanted(string text) =>
+        ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out string problem)
+        ? copies : throw new ArgumentException(problem);
 
     private static NodeInfo[] TwoAndOne() => [SampleCluster.Node(0, 1, "dc1"), SampleCluster.Node(1, 1, "dc1"), SampleCluster.Node(2, 1, "dc2")];
 
     private static string Refusal(ClusterMap map, ChangeRequest request) => ChangePlanner.Plan(map, request).Refusal.ShouldNotBeNull();
 
-    /// <summary>1 to 3 data centres with 1 to 9 nodes and 1 to 4 copies each, up to 4 racks, half with weights; sometimes one keeps nothing.</summary>
+    /// <summary>
+    /// Creates 1 to 3 data centers, each with 1 to 9 nodes, 1 to 4 replicas and up to 4 racks. Half of the clusters
+    /// have unequal weights, and in some a data center has no replicas.
+    /// </summary>
     private static ClusterMap Cluster(SeededRandom random, out IReadOnlyList<string> warnings, out string context)
     {
         int centres = 1 + random.Below(3), racks = 1 + random.Below(4), weights = random.Chance(0.5) ? 1 : 4;
@@ -140,7 +154,9 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     private static ReplicationFactor Copies(SeededRandom random, int centres)
     {
         int without = centres > 1 && random.Chance(0.2) ? random.Below(centres) : -1;
-        return ReplicationFactor.Of(Enumerable.Range(0, centres).Where(centre => centre != without).Select(centre => new DataCentreReplicas($"dc{centre}", 1 + random.Below(4))), out _)!;
+        return ReplicationFactor.Of(
+            Enumerable.Range(0, centres).Where(centre => centre != without)
+            .Select(centre => new DataCentreReplicas($"dc{centre}", 1 + random.Below(4))), out _)!;
     }
 
     private static ChangeRequest Change(SeededRandom random, ClusterMap map)
@@ -148,7 +164,8 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         NodeInfo any = map.Nodes[random.Below(map.Nodes.Count)];
         return random.Below(5) switch
         {
-            0 => new ChangeRequest.Join([.. Enumerable.Range(0, 1 + random.Below(3)).Select(_ => ChangeSamples.Newcomer(random, map, (int)random.Below(1 << 20)))]),
+            0 => new ChangeRequest.Join([.. Enumerable.Range(0, 1 + random.Below(3))
+                .Select(_ => ChangeSamples.Newcomer(random, map, (int)random.Below(1 << 20)))]),
             1 => new ChangeRequest.Leave([any.Id]),
             2 => new ChangeRequest.Replace(any.Id, any with { Birth = random.Next() }),
             3 => new ChangeRequest.Weight(any.Id, 1 + random.Below(4)),
@@ -156,7 +173,10 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
         };
     }
 
-    /// <summary>In each data centre the number asked for, as far as it has nodes, on distinct racks when there are enough.</summary>
+    /// <summary>
+    /// Asserts that each data center has its configured number of replicas, or one per node if it has fewer nodes, and
+    /// that they are in distinct racks where possible.
+    /// </summary>
     private static void ShouldBeAsWanted(ClusterMap map, string context)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)
@@ -178,19 +198,24 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     {
         if (nodes.Length == 0 || warnings.Any(warning => warning.Contains("over weights")))
             return;
-        int[] shares = Apportionment.Divide(map.PartitionCount * copies, [.. nodes.Select(node => (long)node.Weight)], [.. nodes.Select(_ => (long)map.PartitionCount)]);
+        int[] shares = Apportionment.Divide(
+            map.PartitionCount * copies, [.. nodes.Select(node => (long)node.Weight)],
+            [.. nodes.Select(_ => (long)map.PartitionCount)]);
         for (int index = 0; index < nodes.Length; index++)
             Math.Abs(ChangeSamples.Held(map, nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {nodes[index].Id}");
     }
 
-    /// <summary>What a data centre's nodes take is what others of it give up, or lacked before.</summary>
+    /// <summary>
+    /// Asserts that a data center gains a replica only if it drops another one or had too few before.
+    /// </summary>
     private static void ShouldStayApart(ClusterMap before, PlacementPlan plan, string context)
     {
         foreach (PartitionChange move in plan.Moves)
         {
             foreach (string centre in move.Added.Concat(move.Dropped).Select(id => plan.First!.NodeOf(id)!.DataCentre).Distinct())
             {
-                int added = move.Added.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre), dropped = move.Dropped.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre);
+                int added = move.Added.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre),
+                    dropped = move.Dropped.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre);
                 int there = before.ReplicasOf(move.Partition).ToArray().Count(id => before.NodeOf(id)!.DataCentre == centre);
                 (there + added - dropped).ShouldBeLessThanOrEqualTo(before.Copies.In(centre), context);
                 if (there == before.Copies.In(centre))

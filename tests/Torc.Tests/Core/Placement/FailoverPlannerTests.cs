@@ -11,7 +11,10 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Tests.Core.Placement;
 
-/// <summary>Nodes 0 to 2 are in east, which has the majority of the voters, and all others are in west.</summary>
+/// <summary>
+/// Tests plans for the failover from a lost data center (site), and for the failback when it returns. Nodes 0 to 2 are
+/// in east, which has the majority of the voters, and all others are in west.
+/// </summary>
 public sealed class FailoverPlannerTests
 {
     [Theory]

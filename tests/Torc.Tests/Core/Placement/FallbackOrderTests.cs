@@ -7,7 +7,10 @@ public sealed class FallbackOrderTests
     private const int Partitions = 256;
     private const int Nodes = 8;
 
-    /// <summary>Coordinators of different versions have to choose alike: else a hot key's hints lie on many nodes.</summary>
+    /// <summary>
+    /// A fallback node stores hints for a replica that is down. Coordinators that run different releases must rank
+    /// fallbacks identically, or the hints of a hot key would be scattered over many nodes.
+    /// </summary>
     [Fact]
     public void Ranks_are_frozen() =>
         FallbackOrder.Rank(7, 3).ShouldBe(Torc.Base.StableHash.Hash64([7, 0, 0, 0, 3, 0]));

@@ -29,7 +29,7 @@ public sealed class FewPeersTests
                 SampleCluster.Node(id, rack: $"r{id * racks / count}"))];
             ClusterMap map = Planner.Create(nodes, 1024 << random.Below(2), copies, [], out _);
 
-            // An exact ring has copies - 1 peers on each side, and rounding can add one more.
+            // In an exact ring, a node has (replication factor - 1) peers on each side, and rounding can add one more.
             map.Nodes.Max(node => CountPeers(map, node.Id))
                 .ShouldBeLessThanOrEqualTo(2 * copies, $"seed {seed}: {count} nodes, {racks} racks, {copies} copies");
         }

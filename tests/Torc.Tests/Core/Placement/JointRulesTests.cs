@@ -6,6 +6,10 @@ using Torc.Core.Replication;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>
+/// Tests joint quorums: while a partition moves, a request must satisfy its consistency level in both the old and the
+/// new replica set.
+/// </summary>
 public sealed class JointRulesTests
 {
     private static readonly ConsistencyLevel[] Everywhere = [ConsistencyLevel.One, ConsistencyLevel.Two, ConsistencyLevel.Quorum, ConsistencyLevel.All];
@@ -18,13 +22,15 @@ public sealed class JointRulesTests
         map.MembersOf(0).ToArray().ShouldBe([0, 1, 2, 3, 4]);
         map.IsNewcomer(0, 3).ShouldBeTrue();
         map.IsNewcomer(0, 1).ShouldBeFalse();
-        rule.IsMetBy(Set(0, 1)).ShouldBeFalse("the new set has one");
-        rule.IsMetBy(Set(0, 3, 4)).ShouldBeFalse("the old set has one");
+        rule.IsMetBy(Set(0, 1)).ShouldBeFalse("only one member of the new set");
+        rule.IsMetBy(Set(0, 3, 4)).ShouldBeFalse("only one member of the old set");
         rule.IsMetBy(Set(1, 2, 3, 4)).ShouldBeTrue();
         rule.IsMetBy(Set(0, 1, 3)).ShouldBeTrue("one node counts in both");
     }
 
-    /// <summary>What a move must not break: who reads by either set, or by both, meets every write that both sets held.</summary>
+    /// <summary>
+    /// A read that uses the old set, the new set or both must see every write that a joint quorum acknowledged.
+    /// </summary>
     [Fact]
     public void Any_two_joint_quorums_meet_each_other_and_the_quorums_of_either_set()
     {
@@ -46,7 +52,8 @@ public sealed class JointRulesTests
                 {
                     var written = new ReplicaSet((ushort)one);
                     if (joint.IsMetBy(written))
-                        single.IsMetBy(ReplicaSet.FirstOf(count).Except(written)).ShouldBeFalse($"seed {seed}: what a joint write missed is no quorum of a set");
+                        single.IsMetBy(ReplicaSet.FirstOf(count).Except(written))
+                            .ShouldBeFalse($"seed {seed}: the replicas that missed a write must not form a quorum");
                 }
             }
         }
@@ -71,12 +78,12 @@ public sealed class JointRulesTests
     {
         ClusterMap map = Moving([0, 1, 2, 6, 7, 8], [0, 1, 3, 6, 7, 8]);
         QuorumRule local = JointRules.Of(map, ConsistencyLevel.LocalQuorum, 0, 0);
-        local.IsMetBy(Set(1, 2)).ShouldBeFalse("of the new set only 1 is there");
+        local.IsMetBy(Set(1, 2)).ShouldBeFalse("only node 1 is in the new set");
         local.IsMetBy(Set(0, 1)).ShouldBeTrue();
         QuorumRule each = JointRules.Of(map, ConsistencyLevel.EachQuorum, 0, 0);
         each.IsMetBy(Set(0, 1, 3, 4)).ShouldBeTrue();
         each.IsMetBy(Set(0, 2, 3, 4)).ShouldBeFalse();
-        each.Required.ShouldBe(6, "the far data centre does not change, and is asked once");
+        each.Required.ShouldBe(6, "the far data center does not change, so it counts once");
     }
 
     [Fact]

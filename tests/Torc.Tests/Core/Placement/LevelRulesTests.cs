@@ -4,7 +4,9 @@ using Torc.Core.Replication;
 
 namespace Torc.Tests.Core.Placement;
 
-/// <summary>What levels ask for when the replicas of a partition are in two data centres.</summary>
+/// <summary>
+/// Tests which replies each consistency level requires when a partition has replicas in two data centers.
+/// </summary>
 public sealed class LevelRulesTests
 {
     private static readonly ClusterMap Map = Planner.Create(

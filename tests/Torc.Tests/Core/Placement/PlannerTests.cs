@@ -94,7 +94,10 @@ public sealed class PlannerTests
         }
     }
 
-    /// <summary>Nodes of one cluster plan separately; another algorithm in a later version must not slip in unseen.</summary>
+    /// <summary>
+    /// The nodes of a new cluster compute the plan independently, so the algorithm must not change unnoticed between
+    /// releases.
+    /// </summary>
     [Fact]
     public void Plans_are_frozen()
     {
@@ -104,7 +107,10 @@ public sealed class PlannerTests
         map.ClusterId.ShouldBe(13948907918932960895UL);
     }
 
-    /// <summary>First nodes of different releases compute the first map separately, at the level they share.</summary>
+    /// <summary>
+    /// The founding nodes compute the initial map independently, at their common cluster level, even if they run
+    /// different releases.
+    /// </summary>
     [Theory]
     [InlineData(5, 3081112136594939073UL)]
     [InlineData(6, 15623985783994390763UL)]
@@ -139,7 +145,9 @@ public sealed class PlannerTests
         Planner.Create([SampleCluster.Node(0, 1, "", "a"), SampleCluster.Node(1, 1, "", "a"), SampleCluster.Node(2, 1, "", "b")], 8, 3, [],
             out IReadOnlyList<string> racks);
         racks.ShouldHaveSingleItem().ShouldContain("in the same rack");
-        Planner.Create([SampleCluster.Node(0, 1, "", "a"), SampleCluster.Node(1, 1, "", "a"), SampleCluster.Node(2, 1, "", "a"), SampleCluster.Node(3, 1, "", "b")], 8, 2, [],
+        Planner.Create(
+            [SampleCluster.Node(0, 1, "", "a"), SampleCluster.Node(1, 1, "", "a"),
+            SampleCluster.Node(2, 1, "", "a"), SampleCluster.Node(3, 1, "", "b")], 8, 2, [],
             out IReadOnlyList<string> weights);
         weights.ShouldAllBe(warning => warning.Contains("racks and data centers take priority over weights")
             || warning.StartsWith("Nodes 0, 1, 2 share rack /a"));
@@ -172,11 +180,15 @@ public sealed class PlannerTests
                 firsts += map.ReplicasOf(partition)[0] == node.Id ? 1 : 0;
             }
             int copies = map.ReplicasPerPartition;
-            firsts.ShouldBeInRange(held / copies, (held + copies - 1) / copies, $"{context}: first places of node {node.Id}");
+            firsts.ShouldBeInRange(
+                held / copies, (held + copies - 1) / copies, $"{context}: first replicas on node {node.Id}");
         }
     }
 
-    /// <summary>Within one of the share by weight, where nobody can hold more than every partition once.</summary>
+    /// <summary>
+    /// Asserts that each node's replica count is within one of its share by weight, where a share is capped at one
+    /// replica of every partition.
+    /// </summary>
     private static void CheckWeights(ClusterMap map, string context)
     {
         double seats = map.PartitionCount * map.ReplicasPerPartition, weight = map.Nodes.Sum(node => node.Weight);

@@ -5,6 +5,9 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>
+/// Tests rebalancing a cluster into a ring, in which each node shares partitions only with a few neighbors.
+/// </summary>
 public sealed class RingRebalanceTests(ITestOutputHelper output)
 {
     [Theory]
@@ -121,7 +124,10 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
     private static int FewestCopies(int[][] current, int[][] sets) => sets.Length == 0 ? 0 : sets.Min(set =>
         set.Except(current[0]).Count() + FewestCopies(current[1..], Array.FindAll(sets, other => other != set)));
 
-    /// <summary>Each node's rack, weight, replicas, first replicas and peers, without its ID.</summary>
+    /// <summary>
+    /// Describes a placement without node IDs: each node's rack and weight, and its numbers of replicas, first replicas
+    /// and peers.
+    /// </summary>
     private static string[] Shape(ClusterMap map)
     {
         ushort[][] sets = [.. Enumerable.Range(0, map.PartitionCount).Select(index => map.ReplicasOf(index).ToArray())];

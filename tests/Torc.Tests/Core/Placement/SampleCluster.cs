@@ -14,7 +14,7 @@ internal static class SampleCluster
 
     public static NodeInfo[] Nodes(int count) => [.. Enumerable.Range(0, count).Select(id => Node(id))];
 
-    /// <summary>Up to 12 nodes in up to 3 data centres of up to 4 racks, some of them bigger.</summary>
+    /// <summary>Returns up to 12 nodes with random weights, in up to 3 data centers of up to 4 racks each.</summary>
     public static NodeInfo[] Random(SeededRandom random)
     {
         int count = 1 + random.Below(12), centres = 1 + random.Below(3), racks = 1 + random.Below(4);

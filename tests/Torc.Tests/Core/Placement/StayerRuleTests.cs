@@ -6,10 +6,15 @@ using Torc.Core.Replication;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>
+/// Tests when the replicas that stay in a shrinking replica set must catch up before the move ends. They may be exactly
+/// the replicas that missed an acknowledged write.
+/// </summary>
 public sealed class StayerRuleTests
 {
     [Theory]
-    [InlineData(3, 2, 0, true)] // {1, 2} may have what 0 lacks, and a quorum of {0, 1} is both: one of them holds it, and the next shrinking would forget that
+    // A write on {1, 2} would be left only on node 1 of {0, 1}, and shrinking the set again could lose it.
+    [InlineData(3, 2, 0, true)]
     [InlineData(3, 1, 0, true)]
     [InlineData(5, 3, 0, true)]
     [InlineData(5, 4, 0, true)]
@@ -24,22 +29,22 @@ public sealed class StayerRuleTests
         for (ushort node = 0; node < stay; node++)
             StayerRule.MustCatchUp(map, 0, node).ShouldBe(expected);
         for (int node = stay; node < now + come; node++)
-            StayerRule.MustCatchUp(map, 0, (ushort)node).ShouldBeFalse("it goes, or comes with a complete copy");
+            StayerRule.MustCatchUp(map, 0, (ushort)node).ShouldBeFalse("the node leaves, or joins with all data");
     }
 
-    /// <summary>3 copies here and 3 there; those there go down to 1.</summary>
+    /// <summary>Each of two data centers has 3 replicas, and the second goes down to 1.</summary>
     [Fact]
     public void The_part_of_each_data_centre_is_judged_too()
     {
         ClusterMap map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 1], dataCentres: 2);
         StayerRule.MustCatchUp(map, 0, 1).ShouldBeTrue();
         map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 6, 1], dataCentres: 2);
-        StayerRule.MustCatchUp(map, 0, 1).ShouldBeTrue("the whole loses one, its data centre two");
+        StayerRule.MustCatchUp(map, 0, 1).ShouldBeTrue("the set loses one replica, but this data center loses two");
     }
 
     /// <summary>
-    /// The rule is what is needed: whichever quorum holds a write, and however sets change, with those that catch up or come holding all, a
-    /// quorum of the last set holds it.
+    /// Shows that the rule is sufficient. A write starts on a random quorum, and the replica set changes repeatedly. If
+    /// only new replicas and those that must catch up receive the write, a quorum of each set still holds it.
     /// </summary>
     [Fact]
     public void A_quorum_of_every_later_set_holds_what_was_acknowledged()

@@ -4,6 +4,11 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>
+/// Tests when a topology change may take its next step. A replica is fenced once it has adopted the map with the move,
+/// because it then refuses requests that are based on an older map. A node is gone if an operator has declared it
+/// permanently lost.
+/// </summary>
 public sealed class StepRulesTests
 {
     private const int Partition = 0;
@@ -16,15 +21,15 @@ public sealed class StepRulesTests
         reports.Say(0, map.Epoch, complete: true);
         reports.Say(1, map.Epoch, complete: true);
         reports.Say(3, map.Epoch, complete: false);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("the newcomer still copies");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("the new replica is still copying");
         reports.Say(3, map.Epoch - 1, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("the newcomer speaks of an earlier map");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("the new replica's report is for an older map");
         reports.Say(3, map.Epoch, complete: true);
         StepRules.MayComplete(map, Partition, reports).ShouldBeTrue();
         reports.Say(1, map.Epoch - 1, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 and 2 would still serve who reads by the present set alone");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 and 2 are still a quorum under the old map");
         reports.Say(2, map.Epoch, complete: false);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeTrue("0 and 2 are fenced, 0 and 3 whole");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeTrue("0 and 2 are fenced, and 0 and 3 are in sync");
     }
 
     [Fact]
@@ -43,12 +48,12 @@ public sealed class StepRulesTests
         ClusterMap map = Pending([0, 1, 2, 3, 4], [0]);
         var reports = new Reports();
         reports.Say(0, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 to 4 are a quorum for who has not heard of the move");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 to 4 are still a quorum under the old map");
         reports.Say(1, map.Epoch, complete: false);
         reports.Say(2, map.Epoch, complete: false);
         StepRules.MayComplete(map, Partition, reports).ShouldBeTrue();
         reports.Behind.Add(0);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 to 4 may have what 0 lacks, and go");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("the leaving nodes may have writes that 0 lacks");
     }
 
     [Fact]
@@ -57,12 +62,12 @@ public sealed class StepRulesTests
         ClusterMap map = Pending([0, 1], [0, 3]);
         var reports = new Reports();
         reports.Say(3, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("0 and 1 would still serve who counts by the present set");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("0 and 1 are still a quorum under the old map");
         reports.Say(0, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeTrue("1 alone is no quorum of two");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeTrue("1 alone is not a quorum of two");
     }
 
-    /// <summary>The only replica of its data centre can never say that it is fenced.</summary>
+    /// <summary>If a data center's only replica is gone, it can never confirm that it is fenced.</summary>
     [Fact]
     public void A_data_centre_whose_replicas_are_all_gone_holds_nobody_up()
     {
@@ -70,11 +75,14 @@ public sealed class StepRulesTests
         var reports = new Reports();
         foreach (ushort node in new ushort[] { 0, 1, 2, 7 })
             reports.Say(node, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("6 may come back and serve LOCAL_QUORUM by the present set alone");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("6 could serve LOCAL_QUORUM under the old map");
         StepRules.MayComplete(Pending([0, 1, 2, 6], [0, 1, 2, 7], gone: 6), Partition, reports).ShouldBeTrue();
     }
 
-    /// <summary>The word of an operator is not taken where it need not be: two of three still answer.</summary>
+    /// <summary>
+    /// The operator's claim that a node is gone is trusted only when necessary. Here the other two replicas can still
+    /// confirm that they are fenced.
+    /// </summary>
     [Fact]
     public void One_that_is_gone_does_not_stand_for_one_that_answers()
     {
@@ -82,7 +90,7 @@ public sealed class StepRulesTests
         var reports = new Reports();
         reports.Say(0, map.Epoch, complete: true);
         reports.Say(3, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 and 2, should it live, are a quorum");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("1 and 2 are a quorum if 2 is in fact alive");
         reports.Say(1, map.Epoch, complete: false);
         StepRules.MayComplete(map, Partition, reports).ShouldBeTrue();
     }
@@ -107,7 +115,7 @@ public sealed class StepRulesTests
         var reports = new Reports();
         foreach (ushort node in new ushort[] { 0, 1, 2, 6, 9 })
             reports.Say(node, map.Epoch, complete: true);
-        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("7 and 8 still serve LOCAL_QUORUM by the present set alone");
+        StepRules.MayComplete(map, Partition, reports).ShouldBeFalse("7 and 8 serve LOCAL_QUORUM under the old map");
         reports.Say(7, map.Epoch, complete: false);
         StepRules.MayComplete(map, Partition, reports).ShouldBeTrue();
     }
@@ -121,7 +129,7 @@ public sealed class StepRulesTests
         var reports = new Reports();
         reports.Say(0, map.Epoch, complete: true);
         reports.Say(2, map.Epoch, complete: true);
-        StepRules.MayFinish(map, reports).ShouldBeFalse("2 is no replica any more");
+        StepRules.MayFinish(map, reports).ShouldBeFalse("2 is no longer a replica");
         reports.Say(3, map.Epoch, complete: false);
         StepRules.MayFinish(map, reports).ShouldBeTrue();
     }
@@ -132,7 +140,9 @@ public sealed class StepRulesTests
         ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(nodes, 1, 3, [], out _));
         draft.Replicas[Partition] = now;
         draft.Moves[Partition] = new ReplicaMove(MoveStage.Planned, then);
-        draft.Nodes = [.. draft.Nodes.Select(node => node.Id == 5 ? node with { State = NodeState.Joining } : node.Id == gone ? node with { State = NodeState.Gone } : node)];
+        draft.Nodes = [.. draft.Nodes.Select(node =>
+            node.Id == 5 ? node with { State = NodeState.Joining }
+            : node.Id == gone ? node with { State = NodeState.Gone } : node)];
         return ChangeSteps.Begin(draft.ToMap(), [Partition]);
     }
 

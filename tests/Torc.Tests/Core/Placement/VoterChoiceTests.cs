@@ -5,6 +5,7 @@ using Torc.Core.Placement;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>Tests the choice of voters, the nodes that agree on each new cluster map.</summary>
 public sealed class VoterChoiceTests
 {
     [Theory]
@@ -29,7 +30,8 @@ public sealed class VoterChoiceTests
             foreach (IGrouping<string, NodeInfo> centre in nodes.GroupBy(node => node.DataCentre))
             {
                 int here = centre.Count(node => voters.Contains(node.Id));
-                (here == centre.Count() || here >= perCentre.Max() - 1).ShouldBeTrue($"seed {seed}: {centre.Key} could take one from another");
+                (here == centre.Count() || here >= perCentre.Max() - 1)
+                    .ShouldBeTrue($"seed {seed}: {centre.Key} has too few voters");
                 int racks = centre.Where(node => voters.Contains(node.Id)).Select(node => node.Rack).Distinct().Count();
                 racks.ShouldBe(Math.Min(here, centre.Select(node => node.Rack).Distinct().Count()), $"seed {seed}: racks of {centre.Key}");
             }
@@ -53,7 +55,7 @@ public sealed class VoterChoiceTests
         nodes[0] = nodes[0] with { State = NodeState.Leaving };
         nodes[3] = nodes[3] with { State = NodeState.Joining };
         Choose(nodes, [0, 1, 2]).ShouldBe([0, 1, 2]);
-        Choose(nodes[..2], [0]).ShouldBe([1], "two that vote are no better than one");
+        Choose(nodes[..2], [0]).ShouldBe([1], "two voters tolerate no more failures than one");
     }
 
     [Fact]
@@ -75,7 +77,7 @@ public sealed class VoterChoiceTests
         pending.Voters.ShouldBe([0]);
         ChangeSteps.Complete(pending, partitions[1..]).Voters.ShouldBe([0]);
         ClusterMap moved = ChangeSteps.Complete(pending, partitions);
-        moved.Voters.ShouldBe([1], "the first node is to hear of its end from others");
+        moved.Voters.ShouldBe([1], "the replaced node must not be the one that decides its removal");
         ChangeSteps.Finish(moved).Voters.ShouldBe([1]);
     }
 

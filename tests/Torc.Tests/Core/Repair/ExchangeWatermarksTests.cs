@@ -5,7 +5,11 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Repair;
 
-/// <summary>What floors make an exchange leave alone, and drop.</summary>
+/// <summary>
+/// Tests which rows an anti-entropy exchange skips or prunes because of GC watermarks. Tombstones up to a replica's
+/// watermark may have been collected, so an older row that the replica lacks may be a deleted one. A peer's "proof" is
+/// the timestamp up to which it is known to have seen every delete.
+/// </summary>
 public sealed class ExchangeWatermarksTests
 {
     private static readonly byte[] Keyspaces = [254, 0];
@@ -16,14 +20,15 @@ public sealed class ExchangeWatermarksTests
         var floors = new ExchangeWatermarks(Own: 100, PeerProof: 90, PruneBelow: 0);
         floors.DoubtedBelow.ShouldBe(100UL);
         floors.Skips(Live(95)).ShouldBeTrue();
-        floors.Skips(Live(101)).ShouldBeFalse("newer than the floor");
-        (floors with { PeerProof = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has proved it");
+        floors.Skips(Live(101)).ShouldBeFalse("newer than the watermark");
+        (floors with { PeerProof = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has seen every delete up to 100");
         (floors with { PeerProof = 100 }).Skips(Deleted(95)).ShouldBeTrue("it would be collected again");
         (floors with { PeerProof = 100 }).Skips(Deleted(101)).ShouldBeFalse();
     }
 
     [Theory]
-    [InlineData(100UL, 40UL, new[] { 1 })] // nothing is doubted: what is lacking comes, however old; the tombstone does not
+    // The peer's proof covers the watermark, so the old row is fetched. The tombstone is not.
+    [InlineData(100UL, 40UL, new[] { 1 })]
     [InlineData(0UL, 40UL, new int[0])]
     public void What_is_lacking_below_the_own_floor_comes_from_proved_peers_only(ulong proof, ulong own, int[] fetched)
     {
@@ -52,7 +57,8 @@ public sealed class ExchangeWatermarksTests
         List(exchange, Live(50, "a"));
         using RangeListing local = Listing(Live(50, "a"), Live(60, "b"), Live(101, "c"), Deleted(70, "d"));
         exchange.LocalListed(0, local);
-        exchange.ToPrune.Select(index => (char)local.KeyOf(index)[0]).Order().ToArray().ShouldBe(['b', 'c', 'd'], "a part of a newer row may be old");
+        exchange.ToPrune.Select(index => (char)local.KeyOf(index)[0]).Order().ToArray()
+            .ShouldBe(['b', 'c', 'd'], "even a newer row may contain data from below the watermark");
         exchange.ToFetch.ShouldBe(0);
     }
 
@@ -61,7 +67,7 @@ public sealed class ExchangeWatermarksTests
     {
         using var exchange = Exchange(new ExchangeWatermarks(0, 100, PruneBelow: 100), peerHasRows: false);
         exchange.Step.ShouldBe(ExchangeStep.AskPeer);
-        exchange.Keyspace.ShouldBe((byte)0, "nothing is dropped of the system's keyspace");
+        exchange.Keyspace.ShouldBe((byte)0, "the system keyspace is never pruned");
         List(exchange);
         exchange.Step.ShouldBe(ExchangeStep.ScanLocal);
         using RangeListing local = Listing(Live(60, "b"));
@@ -99,7 +105,9 @@ public sealed class ExchangeWatermarksTests
 
     private static RangeEntry Entry(ulong stamp, string key, ulong digest) => new(key[0], new Version(stamp, 1), digest, 0, 1);
 
-    /// <summary>An exchange that has compared the system's keyspace and is to list all of the user's.</summary>
+    /// <summary>
+    /// Returns an exchange that has finished the system keyspace, and is about to list all of database 0.
+    /// </summary>
     private static PartitionExchange Exchange(in ExchangeWatermarks floors, bool peerHasRows)
     {
         var exchange = new PartitionExchange(0, 1, Keyspaces, new Unbuilt());
@@ -130,7 +138,7 @@ public sealed class ExchangeWatermarksTests
         return listing;
     }
 
-    /// <summary>No tree of the users' keyspace yet, and no rows in the system's.</summary>
+    /// <summary>Reports an empty system keyspace (254), and no Merkle tree yet for the user database.</summary>
     private sealed class Unbuilt : IOwnTrees
     {
         public bool TryGetTree(byte keyspace, out MerkleTree? tree)

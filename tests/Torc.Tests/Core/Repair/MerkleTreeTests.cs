@@ -7,7 +7,9 @@ public sealed class MerkleTreeTests
 {
     private static readonly byte[] Keyspaces = [0];
 
-    /// <summary>Changes go on while the tree is built and built again, deeper; keys come, change and go.</summary>
+    /// <summary>
+    /// Keys are added, updated and deleted while the tree is being built and rebuilt at different depths.
+    /// </summary>
     [Fact]
     public void A_tree_kept_with_each_change_is_the_tree_of_the_rows()
     {
@@ -104,7 +106,7 @@ public sealed class MerkleTreeTests
         }
     }
 
-    /// <summary>The whole exchange, its messages' bodies counted, with listings of 40 byte keys.</summary>
+    /// <summary>Counts the message bodies of the whole anti-entropy exchange, assuming keys of 40 bytes.</summary>
     [Fact]
     public void One_differing_row_in_a_million_costs_less_than_64_kB()
     {
@@ -174,7 +176,7 @@ public sealed class MerkleTreeTests
         exchange.PeerRoots(true, [0, 99, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
         exchange.PeerRoots(true, [0, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeTrue();
         exchange.PeerNodes(answered: true, [1, 2, 3]);
-        exchange.Step.ShouldBe(ExchangeStep.AskPeer, "it lists instead");
+        exchange.Step.ShouldBe(ExchangeStep.AskPeer, "the exchange falls back to listing keys");
         using var answer = new ByteWriter();
         TreeDescent.TryAnswer(new MerkleTree(1), 1, [], answer).ShouldBeFalse();
         TreeDescent.TryAnswer(new MerkleTree(2), 1, [16, 0, 0, 0], answer).ShouldBeFalse();

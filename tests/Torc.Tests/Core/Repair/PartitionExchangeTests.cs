@@ -4,11 +4,15 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Repair;
 
+/// <summary>Tests the anti-entropy exchange in which a replica pulls one partition from a peer.</summary>
 public sealed class PartitionExchangeTests
 {
     private static readonly byte[] Keyspaces = [254, 0, 3];
 
-    /// <summary>Rows are sets of writes (bit masks, joined by OR); budgets are random on both sides; rows change meanwhile.</summary>
+    /// <summary>
+    /// A row is modeled as a bit mask of writes, and merged with OR. Both sides list pages of random size, and the peer
+    /// gains rows during the exchange.
+    /// </summary>
     [Fact]
     public void Afterwards_this_side_holds_everything_that_the_peer_held()
     {
@@ -79,7 +83,7 @@ public sealed class PartitionExchangeTests
     {
         using var exchange = new PartitionExchange(0, 1, Keyspaces);
         exchange.PeerListed(50, true, [0, 0, 0, 0]).ShouldBeTrue();
-        exchange.PeerListed(50, true, [0, 0, 0, 0]).ShouldBeFalse("would go on for ever");
+        exchange.PeerListed(50, true, [0, 0, 0, 0]).ShouldBeFalse("the exchange would never end");
         exchange.PeerListed(20, true, [0, 0, 0, 0]).ShouldBeFalse();
         exchange.PeerListed(0, true, [1, 0, 0, 0]).ShouldBeFalse();
         exchange.Step.ShouldBe(ExchangeStep.AskPeer);
@@ -113,7 +117,10 @@ public sealed class PartitionExchangeTests
         }
     }
 
-    /// <summary>What a store does: lists whole rows from a hash on, about so many, and says where it stopped.</summary>
+    /// <summary>
+    /// Imitates a store: lists up to <paramref name="budget"/> rows, starting at a key hash. Returns the hash at which
+    /// to continue, or 0 at the end.
+    /// </summary>
     private static ulong List(SortedDictionary<(byte, ulong), ulong> rows, byte keyspace, ulong from, int budget, RangeListing listing)
     {
         var inOrder = rows.Where(row => row.Key.Item1 == keyspace)

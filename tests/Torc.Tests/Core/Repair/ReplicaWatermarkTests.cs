@@ -2,6 +2,11 @@ using Torc.Core.Repair;
 
 namespace Torc.Tests.Core.Repair;
 
+/// <summary>
+/// Tests a replica's GC watermark, the timestamp up to which tombstones may be collected. It advances in three steps:
+/// close (stop issuing older timestamps), hold (confirm that all older writes were pulled from the other replicas) and
+/// raise. The proven timestamp is the one up to which the replica has seen every delete.
+/// </summary>
 public sealed class ReplicaWatermarkTests
 {
     [Fact]
@@ -39,7 +44,8 @@ public sealed class ReplicaWatermarkTests
     {
         ReplicaWatermark floor = new ReplicaWatermark(10, 15, 20).BecameUnknown();
         floor.ShouldBe(new ReplicaWatermark(0, 0, 20));
-        floor.BecameComplete(30, 40).ShouldBe(new ReplicaWatermark(30, 40, 40), "it stamps nothing below what it proves");
+        floor.BecameComplete(30, 40)
+            .ShouldBe(new ReplicaWatermark(30, 40, 40), "it must issue no timestamp below the proven one");
         floor.BecameComplete(0, 0).ShouldBe(new ReplicaWatermark(0, 0, 20));
     }
 }

@@ -5,7 +5,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Repair;
 
-/// <summary>Released nodes compare their trees with this one's, so the vectors must give the scalar hashes.</summary>
+/// <summary>
+/// Nodes compare Merkle trees across releases, so the SIMD batch must produce the same hashes as the scalar code.
+/// </summary>
 public sealed class RowHashBatchTests
 {
     private static readonly RowKind[] Kinds = [RowKind.String, RowKind.Hash, RowKind.List, RowKind.Stream];

@@ -2,6 +2,11 @@ using Torc.Core.Repair;
 
 namespace Torc.Tests.Core.Repair;
 
+/// <summary>
+/// Tests the three steps that advance a partition's GC watermark, the timestamp up to which tombstones may be
+/// collected. Close: all nodes stop issuing older timestamps and keeping older hints. Hold: each replica pulls from all
+/// others. Raise: the replicas adopt the new watermark.
+/// </summary>
 public sealed class WatermarkAgreementTests
 {
     private readonly WatermarkAgreement _agreement = new(7, [0, 1, 2, 3], [1, 2]);
@@ -13,13 +18,13 @@ public sealed class WatermarkAgreementTests
         foreach (ushort node in new ushort[] { 3, 1, 1, 0 })
             _agreement.Answered(node, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeFalse();
         _agreement.Awaits(2).ShouldBeTrue();
-        _agreement.Answered(2, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse("an answer to another step says nothing of this one");
+        _agreement.Answered(2, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse("a reply to another step");
         _agreement.Answered(2, WatermarkStep.Close, WatermarkAnswer.NotYet).ShouldBeFalse();
         _agreement.Answered(2, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeTrue();
 
         _agreement.Step.ShouldBe(WatermarkStep.Hold);
         _agreement.Asked.ShouldBe([(ushort)1, 2]);
-        _agreement.Answered(3, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse("no replica");
+        _agreement.Answered(3, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse("node 3 is not a replica");
         _agreement.Answered(1, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse();
         _agreement.Answered(1, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeFalse("late");
         _agreement.Answered(2, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeTrue();
@@ -28,7 +33,7 @@ public sealed class WatermarkAgreementTests
         _agreement.Answered(1, WatermarkStep.Raise, WatermarkAnswer.Done).ShouldBeFalse();
         _agreement.IsFinished.ShouldBeFalse();
         _agreement.Answered(2, WatermarkStep.Raise, WatermarkAnswer.Refused).ShouldBeFalse();
-        _agreement.IsFinished.ShouldBeTrue("who refuses now meets the floor later");
+        _agreement.IsFinished.ShouldBeTrue("a replica that refuses to raise learns the watermark through anti-entropy");
         _agreement.HasFailed.ShouldBeFalse();
     }
 

@@ -4,8 +4,12 @@ using Torc.Core.Repair;
 namespace Torc.Tests.Core.Repair;
 
 /// <summary>
-/// Replicas of one partition whose messages take any time, come twice or never, and which restart, lose rows and are wiped, one at a time. Rows are a version and
-/// whether it is a delete. What a node does is what Node/Shards does; what a copy may say of its floor is the shipped code.
+/// A randomized model of tombstone collection among the replicas of one partition. Messages are delayed, duplicated and
+/// lost, and one replica at a time restarts, loses rows or is wiped. A row is just a version and a delete flag. The
+/// model imitates the behavior of a node, but uses the real watermark classes.
+/// Tombstones up to the GC watermark may be collected. The replicas advance it in three steps: close (stop issuing
+/// older timestamps), hold (pull all older writes from the other replicas) and raise. A replica's proven timestamp is
+/// the one up to which it has seen every delete.
 /// </summary>
 internal sealed class WatermarkModel
 {
@@ -26,9 +30,13 @@ internal sealed class WatermarkModel
     private int _pullShare;
     private ulong _wall = 1_000;
 
-    /// <param name="seed">Of everything.</param>
-    /// <param name="replicas">Two or three; each other one is asked to complete a copy.</param>
-    /// <param name="skipsHolding">A deliberate defect: replicas say that they hold everything without having pulled it.</param>
+    /// <param name="seed">The seed for all random choices.</param>
+    /// <param name="replicas">
+    /// The number of replicas, two or three. A replica that is catching up pulls from all the others.
+    /// </param>
+    /// <param name="skipsHolding">
+    /// A deliberate defect: replicas confirm the hold step without pulling from the others.
+    /// </param>
     public WatermarkModel(ulong seed, int replicas, bool skipsHolding = false)
     {
         _replicas = [.. Enumerable.Range(0, replicas).Select(id => new Replica(id))];
@@ -39,12 +47,12 @@ internal sealed class WatermarkModel
     }
 
     /// <summary>
-    /// The last replica is sometimes declared gone, and floors are then agreed without it. The declaration is wrong:
-    /// the replica keeps running, cut off or not, and its removal is cancelled later.
+    /// Whether the last replica is sometimes declared permanently lost ("gone"), so that watermarks are agreed without
+    /// it. The declaration is wrong: the replica keeps running, reachable or not, and its removal is later canceled.
     /// </summary>
     public bool RemovesReplica { get; init; }
 
-    /// <summary>A deliberate defect: a replica that was left out adopts the floor without catching up.</summary>
+    /// <summary>A deliberate defect: a replica that was left out adopts the watermark without catching up.</summary>
     public bool AdoptsFloorUnchecked { get; init; }
 
     public int RaisedWithoutGone { get; private set; }
@@ -83,7 +91,10 @@ internal sealed class WatermarkModel
         Check();
     }
 
-    /// <summary>After the faults: everybody exchanges with everybody until all is equal; a violation when it never is.</summary>
+    /// <summary>
+    /// Runs without faults until the replicas converge. Records a violation if they never do, or if an acknowledged
+    /// write is lost.
+    /// </summary>
     public void Settle()
     {
         _pullShare = 25;
@@ -93,12 +104,14 @@ internal sealed class WatermarkModel
             Violation ??= "the replicas never agreed: " + string.Join("; ", _replicas.Select(replica => replica.ToString()));
         for (int key = 0; key < Keys; key++)
         {
-            // All hold the same value or none: an acknowledged write is there or something later is, an acknowledged delete has no older value beside it.
+            // An acknowledged write must be present or superseded, and no value may outlive a newer acknowledged
+            // delete.
             (ulong version, bool isDelete) = _acknowledged[key];
             Row? row = _replicas.Select(replica => replica.Rows.GetValueOrDefault(key)).MaxBy(held => held?.Version ?? 0);
             bool isLost = row is null ? !isDelete && version > _collected[key] : row.Version < version && !(isDelete && row.IsDelete);
             if (isLost)
-                Violation ??= $"key {key}: {(isDelete ? "delete" : "value")} {version} was acknowledged; {string.Join("; ", _replicas.Select(replica => replica.ToString()))}";
+                Violation ??= $"key {key}: {(isDelete ? "delete" : "value")} {version} was acknowledged; "
+                    + $"{string.Join("; ", _replicas.Select(replica => replica.ToString()))}";
         }
     }
 
@@ -126,7 +139,8 @@ internal sealed class WatermarkModel
 
     private void Check()
     {
-        // GcFence keeps a replica that was left out of a floor away from quorum reads until it has caught up.
+        // A replica that was left out of a watermark is not checked, because GcFence excludes it from quorum reads
+        // until it has caught up.
         foreach (Replica replica in _replicas.Where(one => one.IsComplete && one.Floor.Proven >= one.LeftOutOf))
         {
             foreach ((int key, Row row) in replica.Rows)
@@ -151,7 +165,7 @@ internal sealed class WatermarkModel
 
     private void Send(Action message)
     {
-        // Those that never arrive do not fill the model for ever.
+        // Drop a random message, so that the queue stays bounded.
         if (_messages.Count > MessagesMax)
             _messages.RemoveAt(_random.Below(_messages.Count));
         _messages.Add(message);
@@ -162,7 +176,7 @@ internal sealed class WatermarkModel
         if (!at.IsComplete)
             return;
         ulong above = at.Rows.TryGetValue(key, out Row? row) ? row.Version : 0;
-        // Clocks are wrong by some steps either way.
+        // Simulate clock skew in both directions.
         ulong wall = _wall + ((ulong)_random.Below(64) << 4) - (32UL << 4);
         at.Clock = Math.Max(Math.Max(at.Clock, above) + 16, wall) / 16 * 16 + (ulong)at.Id;
         ulong version = at.Clock;
@@ -172,7 +186,10 @@ internal sealed class WatermarkModel
             Send(() => Apply(other, key, version, isDelete));
     }
 
-    /// <summary>What LocalRows does with a late write: below the floor a key without a record is deleted.</summary>
+    /// <summary>
+    /// Applies a write as LocalRows does. A write up to the watermark is ignored if the key has no row, because the
+    /// key's tombstone may have been collected.
+    /// </summary>
     private void Apply(Replica at, int key, ulong version, bool isDelete)
     {
         at.Clock = Math.Max(at.Clock, version);
@@ -185,8 +202,11 @@ internal sealed class WatermarkModel
             return;
         if (!_holders.TryGetValue((key, version), out HashSet<int>? holders))
             _holders.Add((key, version), holders = []);
-        // One that has answered and lost it since counts no more: what it coordinated or was asked for ended with it.
-        int stillThere = _replicas.Count(replica => holders.Contains(replica.Id) && replica.IsComplete && replica.Rows.TryGetValue(key, out Row? row) && row.Version >= version);
+        // A replica that acknowledged the write and then lost it no longer counts, because its requests ended when it
+        // crashed.
+        int stillThere = _replicas.Count(replica =>
+            holders.Contains(replica.Id) && replica.IsComplete
+            && replica.Rows.TryGetValue(key, out Row? row) && row.Version >= version);
         if (at.Rows[key].Version == version && holders.Add(at.Id) && stillThere >= 1 && version > _acknowledged[key].Version)
             _acknowledged[key] = (version, isDelete);
     }
@@ -198,7 +218,10 @@ internal sealed class WatermarkModel
         at.Rows[key] = new Row(version, isDelete, ++at.Appended, row);
     }
 
-    /// <summary>An exchange in two steps: what the peer tells, and later what it holds, as of some moment between.</summary>
+    /// <summary>
+    /// Models an anti-entropy exchange in two steps: the peer's watermarks are read now, and its rows when the message
+    /// is delivered.
+    /// </summary>
     private void Pull(Replica at, Replica from)
     {
         if (!Reaches(at, from))
@@ -210,7 +233,7 @@ internal sealed class WatermarkModel
         bool prunes = !at.IsComplete;
         Send(() =>
         {
-            // Who relies on it asks for the floor again at the end.
+            // An exchange that relies on the peer's watermark checks at the end that it has not changed.
             bool hasRisen = from.IsComplete && from.Floor.Floor != floor && (prunes || holding != 0);
             if (at.Run == run && from.Run == fromRun && from.IsComplete == wasComplete && at.IsComplete != prunes && !hasRisen)
                 Take(at, from, wasComplete, floor, proven, holding);
@@ -262,7 +285,9 @@ internal sealed class WatermarkModel
         RecallFence(at);
     }
 
-    /// <summary>The fence is in memory only. A replica restores it from the stamps that it has stored.</summary>
+    /// <summary>
+    /// Rebuilds the fence, which is kept only in memory, from the timestamps that the replica has stored.
+    /// </summary>
     private void RecallFence(Replica at)
     {
         foreach (ulong stamp in (ulong[])[at.Floor.Floor, at.Floor.Held, at.Floor.Closed])
@@ -277,13 +302,13 @@ internal sealed class WatermarkModel
         if (leader.Attempt is not { IsFinished: false, HasFailed: false } agreement || _random.Chance(0.02))
         {
             ulong stamp = (_wall >> 4 << 4) - ((ulong)_random.Below(30) << 4) + (ulong)leader.Id;
-            // Mostly one yields to another.
+            // A leader usually backs off while another leader's attempt is in progress.
             bool yields = _replicas.Any(other => other != leader && Reaches(leader, other)
                 && other.Attempt is { IsFinished: false, HasFailed: false }) && !_random.Chance(0.02);
             if (!leader.IsComplete || stamp <= leader.Floor.Floor || yields || !_random.Chance(0.3))
                 return;
             bool leavesOut = _isLastGone && leader != Last;
-            // Stamps of the two kinds of agreement never coincide.
+            // Agreements with and without the last replica never use the same timestamp.
             stamp += leavesOut ? 8UL : 0;
             if (leavesOut)
                 _stampsWithoutGone.Add(stamp);
@@ -368,7 +393,10 @@ internal sealed class WatermarkModel
         }
     }
 
-    /// <summary>Only while all others are whole: fewer than a quorum lose anything.</summary>
+    /// <summary>
+    /// Restarts a replica, possibly with data loss. This happens only while all others are in sync, so that fewer than
+    /// a quorum ever lose data.
+    /// </summary>
     private void Fail(Replica at)
     {
         if (_replicas.Any(replica => replica != at && !replica.IsComplete))
@@ -383,7 +411,7 @@ internal sealed class WatermarkModel
                 at.BecomeIncomplete(isDamaged: true);
                 break;
             case 1:
-                // Damage: of some keys an older record is the last that can be read, of some none.
+                // Simulate corruption: some keys revert to their previous record, and others disappear.
                 foreach (int key in at.Rows.Keys.Where(_ => _random.Chance(0.4)).ToArray())
                 {
                     if (at.Rows[key].Before is { } before)
@@ -436,10 +464,12 @@ internal sealed class WatermarkModel
 
         public HashSet<int> CompletePulled { get; } = [];
 
-        /// <summary>Values of peers at or below this stamp are refused.</summary>
+        /// <summary>
+        /// Replicated values at or below this timestamp are refused. It is set by agreements that leave out a replica.
+        /// </summary>
         public ulong Fence { get; set; }
 
-        /// <summary>The highest floor that was raised without this replica. Only the checker knows it.</summary>
+        /// <summary>The highest watermark that was raised without this replica. Only the checker uses it.</summary>
         public ulong LeftOutOf { get; set; }
 
         public ulong FloorMet { get; set; }

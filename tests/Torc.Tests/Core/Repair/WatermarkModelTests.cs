@@ -1,5 +1,9 @@
 namespace Torc.Tests.Core.Repair;
 
+/// <summary>
+/// Checks tombstone collection with <see cref="WatermarkModel"/>. The GC watermark is the timestamp up to which
+/// tombstones may be collected, and its "hold" step pulls all older writes from the other replicas.
+/// </summary>
 public sealed class WatermarkModelTests
 {
     private const int Steps = 1_500;

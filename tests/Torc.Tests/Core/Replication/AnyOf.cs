@@ -2,7 +2,9 @@ using Torc.Core.Replication;
 
 namespace Torc.Tests.Core.Replication;
 
-/// <summary>The rule of most levels: so many of all replicas.</summary>
+/// <summary>
+/// Starts a quorum read or write with the rule that most consistency levels use: any N of the replicas.
+/// </summary>
 internal static class AnyOf
 {
     public static void Begin(this QuorumWrite write, int replicas, int required) =>

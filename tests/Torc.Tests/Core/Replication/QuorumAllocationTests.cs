@@ -3,7 +3,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Replication;
 
-/// <summary>Every command of a client runs through these: they are reused and allocate nothing.</summary>
+/// <summary>
+/// Quorum reads and writes are on the path of every command, so they must be reusable without allocating.
+/// </summary>
 public sealed class QuorumAllocationTests
 {
     [Fact]

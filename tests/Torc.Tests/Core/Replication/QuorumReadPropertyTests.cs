@@ -5,9 +5,10 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Replication;
 
 /// <summary>
-/// Random clusters of rows, each row a set of writes (a bit mask, joined by OR, its digest the mask itself): whatever
-/// order answers, failures and growth come in, a reply shows every write that a required number of complete
-/// replicas held at the start, and afterwards so many complete replicas hold what it shows.
+/// Runs quorum reads on random replicas, with replies, failures and concurrent writes in random order. A row is modeled
+/// as a bit mask of writes, which is merged with OR and serves as its own digest.
+/// The result must include every write that was initially on enough in-sync replicas to overlap any read quorum.
+/// Afterward, the required number of in-sync replicas must hold the result.
 /// </summary>
 public sealed class QuorumReadPropertyTests
 {
@@ -25,7 +26,7 @@ public sealed class QuorumReadPropertyTests
                 default: failed++; break;
             }
         }
-        Math.Min(agreed, Math.Min(repaired, failed)).ShouldBeGreaterThan(1_000, "each end must be met");
+        Math.Min(agreed, Math.Min(repaired, failed)).ShouldBeGreaterThan(1_000, "every outcome must be covered");
     }
 
     private sealed class Conversation

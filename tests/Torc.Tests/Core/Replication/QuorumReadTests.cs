@@ -38,7 +38,7 @@ public sealed class QuorumReadTests
         Answer(2, New);
         _read.Decision.ShouldBe(ReadDecision.FetchData);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(1));
-        _read.TakeDataNeeded().IsEmpty.ShouldBeTrue("each is given once");
+        _read.TakeDataNeeded().IsEmpty.ShouldBeTrue("each replica is returned only once");
         Answer(1, New, data: true);
         _read.Decision.ShouldBe(ReadDecision.Merge);
     }
@@ -53,7 +53,7 @@ public sealed class QuorumReadTests
         _read.Merged(New);
         _read.Decision.ShouldBe(ReadDecision.Repair);
         _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.Single(0));
-        _read.TakeRepairsNeeded().IsEmpty.ShouldBeTrue("each is given once");
+        _read.TakeRepairsNeeded().IsEmpty.ShouldBeTrue("each replica is returned only once");
         _read.Answered.ShouldBe(1);
         _read.RepairAcknowledged(0, complete: true);
         _read.Decision.ShouldBe(ReadDecision.Repaired);
@@ -110,7 +110,7 @@ public sealed class QuorumReadTests
         Answer(1, Other, complete: false, data: true);
         _read.Decision.ShouldBe(ReadDecision.Merge);
         _read.Merged(New);
-        _read.Decision.ShouldBe(ReadDecision.Repaired, "two complete replicas hold the merged row already");
+        _read.Decision.ShouldBe(ReadDecision.Repaired, "two in-sync replicas already hold the merged row");
         _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.Single(1));
     }
 
@@ -156,7 +156,7 @@ public sealed class QuorumReadTests
         Answer(1, New);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(0));
         _read.Fail(0);
-        _read.Decision.ShouldBe(ReadDecision.Waiting, "one complete answer is left");
+        _read.Decision.ShouldBe(ReadDecision.Waiting, "only one in-sync reply is left");
         Answer(2, New);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(1));
         Answer(1, New, data: true);
@@ -171,7 +171,7 @@ public sealed class QuorumReadTests
         Answer(1, New);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(1));
         Answer(2, Old);
-        _read.Decision.ShouldBe(ReadDecision.FetchData, "the question stays as it is");
+        _read.Decision.ShouldBe(ReadDecision.FetchData, "the pending fetch continues");
         _read.Fail(1);
         _read.Decision.ShouldBe(ReadDecision.Agreed);
         _read.DataReplica.ShouldBe(0);
@@ -187,7 +187,7 @@ public sealed class QuorumReadTests
         Answer(0, New, data: true);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(1));
         Answer(1, New, data: true);
-        _read.Decision.ShouldBe(ReadDecision.Agreed, "both grew alike");
+        _read.Decision.ShouldBe(ReadDecision.Agreed, "both replicas received the same write");
     }
 
     [Fact]

@@ -2,7 +2,7 @@ using Torc.Core.Replication;
 
 namespace Torc.Tests.Core.Replication;
 
-/// <summary>Rules of several sets: each set needs its own answers.</summary>
+/// <summary>Tests quorum rules over several replica sets, each of which needs its own number of replies.</summary>
 public sealed class QuorumRuleTests
 {
     private static readonly ReplicaSet East = new(0b000111), West = new(0b111000);

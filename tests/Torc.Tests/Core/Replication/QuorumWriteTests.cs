@@ -59,8 +59,8 @@ public sealed class QuorumWriteTests
         _write.Fail(2);
         _write.Decision.ShouldBe(WriteDecision.CannotReach);
         Acknowledge(2);
-        _write.Decision.ShouldBe(WriteDecision.CannotReach, "a decision stays");
-        _write.Acknowledged.ShouldBe(2, "but the count is the truth");
+        _write.Decision.ShouldBe(WriteDecision.CannotReach, "a decision is final");
+        _write.Acknowledged.ShouldBe(2, "late acknowledgments are still counted");
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class QuorumWriteTests
         _write.Decision.ShouldBe(WriteDecision.Acknowledged);
     }
 
-    /// <summary>Against a dumb count of the first answer of each replica, over random orders.</summary>
+    /// <summary>The model simply counts the first reply of each replica. Replies arrive in random order.</summary>
     [Fact]
     public void Agrees_with_plain_counting_over_random_conversations()
     {

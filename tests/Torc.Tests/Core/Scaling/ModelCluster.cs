@@ -8,8 +8,9 @@ using Torc.Tests.Core.Placement;
 namespace Torc.Tests.Core.Scaling;
 
 /// <summary>
-/// Real controllers and maps without nodes: load goes by the replicas that a member holds, the first proposal of a step is decided, and a change takes one step.
-/// It is its own provisioner.
+/// Runs the real autoscaling controllers and cluster maps without any nodes, in steps of one second. A member's load is
+/// proportional to its replicas, the first map proposed in a step is adopted, and a topology change takes one step.
+/// This class also acts as the provisioner, which starts and stops machines.
 /// </summary>
 internal sealed class ModelCluster : IProvisioner
 {
@@ -22,7 +23,9 @@ internal sealed class ModelCluster : IProvisioner
 
     public ModelCluster(int nodes, ScalingMode mode = ScalingMode.On, int dataCentres = 1)
     {
-        Map = Planner.Create([.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCentres}"))], 64, 3, SampleCluster.Keyspaces, out _);
+        Map = Planner.Create(
+            [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCentres}"))],
+            64, 3, SampleCluster.Keyspaces, out _);
         if (mode != ScalingMode.Off)
             Say(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown, ProcessorPercent = 75 });
     }
@@ -35,10 +38,10 @@ internal sealed class ModelCluster : IProvisioner
 
     public int Nodes => Map.Nodes.Count;
 
-    /// <summary>Processors that all nodes together keep busy.</summary>
+    /// <summary>The total CPU load, where 1 keeps one node fully busy.</summary>
     public double Demand { get; set; } = 1;
 
-    /// <summary>Changes the load that a node would have by its replicas.</summary>
+    /// <summary>Adjusts a node's load after it has been computed from the node's replicas.</summary>
     public Func<ushort, NodeLoad, NodeLoad> Shape { get; set; } = static (_, load) => load;
 
     public Predicate<ushort> HasProvisioner { get; set; } = static _ => true;
@@ -49,27 +52,29 @@ internal sealed class ModelCluster : IProvisioner
 
     public List<ProvisionerCall> Calls { get; } = [];
 
-    /// <summary>Takes calls in the place of <see cref="Carry"/>.</summary>
+    /// <summary>If set, handles provisioner calls instead of <see cref="Carry"/>.</summary>
     public Action<ProvisionerCall>? Answer { get; set; }
 
     public Func<string, bool> MayGo { get; set; } = static _ => true;
 
-    /// <summary>Changes do not end.</summary>
+    /// <summary>If true, topology changes never finish.</summary>
     public bool IsStalled { get; set; }
 
-    /// <summary>No proposal is decided.</summary>
+    /// <summary>If true, no proposed map is adopted, as if the voters had no majority.</summary>
     public bool HasNoVoters { get; set; }
 
     public string Reason => _controllers[State.Controller].Reason;
 
-    /// <summary>Each number of members that there was.</summary>
+    /// <summary>The history of the cluster's node count.</summary>
     public List<int> Sizes { get; } = [];
 
     public void Say(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
 
     public void Operate(ChangeRequest request) => Map = ScalingSteps.PlanOfOperator(Map, request).First!;
 
-    /// <summary>All processes forget what they knew; the map comes from its bytes.</summary>
+    /// <summary>
+    /// Restarts all nodes: the controllers lose their state, and the map is decoded from its stored form.
+    /// </summary>
     public void RestartAll()
     {
         _controllers.Clear();
@@ -83,7 +88,7 @@ internal sealed class ModelCluster : IProvisioner
             Step();
     }
 
-    /// <summary>Time passes in which no controller runs.</summary>
+    /// <summary>Advances time without running any controller.</summary>
     public void Sleep(int seconds) => _micros += seconds * 1_000_000L;
 
     public void RunUntil(Func<bool> condition)
@@ -95,7 +100,7 @@ internal sealed class ModelCluster : IProvisioner
         }
     }
 
-    /// <summary>Grows under a demand, and is at rest afterwards.</summary>
+    /// <summary>Applies the demand, and runs until the cluster has grown and settled.</summary>
     public ModelCluster GrownBy(double demand)
     {
         Demand = demand;
@@ -137,9 +142,16 @@ internal sealed class ModelCluster : IProvisioner
             Sizes.Add(Nodes);
     }
 
-    private NodeLoad LoadOf(ushort node, double part) => Shape(node, new NodeLoad { Processor = Demand * part, RequestsPerSecond = 1_000 * Demand * part, P99Micros = 1_000 });
+    private NodeLoad LoadOf(ushort node, double part) => Shape(node, new NodeLoad
+    {
+        Processor = Demand * part,
+        RequestsPerSecond = 1_000 * Demand * part,
+        P99Micros = 1_000
+    });
 
-    private ScalingController ControllerOf(ushort node) => _controllers.GetValueOrDefault(node) ?? (_controllers[node] = new ScalingController(node, HasProvisioner(node) ? this : null));
+    private ScalingController ControllerOf(ushort node) =>
+        _controllers.GetValueOrDefault(node)
+        ?? (_controllers[node] = new ScalingController(node, HasProvisioner(node) ? this : null));
 
     private static ClusterMap Finished(ClusterMap map)
     {

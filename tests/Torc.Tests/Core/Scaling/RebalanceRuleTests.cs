@@ -6,6 +6,10 @@ using static Torc.Tests.Core.Scaling.ModelCluster;
 
 namespace Torc.Tests.Core.Scaling;
 
+/// <summary>
+/// Tests when the autoscaler rebalances scattered replicas into a ring, in which each node shares partitions only with
+/// a few neighbors.
+/// </summary>
 public sealed class RebalanceRuleTests
 {
     [Fact]
@@ -81,7 +85,7 @@ public sealed class RebalanceRuleTests
     }
 
     [Theory]
-    [InlineData(0)] // the controller
+    [InlineData(0)] // the node that runs the autoscaler
     [InlineData(7)]
     public void It_is_canceled_when_a_node_stays_down(ushort node)
     {
@@ -128,7 +132,10 @@ public sealed class RebalanceRuleTests
         return cluster;
     }
 
-    /// <summary>Ten upgraded nodes, without a provisioner and with a load that needs all of them.</summary>
+    /// <summary>
+    /// Creates ten nodes with the scattered placement of an older release. They have no provisioner, and the load needs
+    /// all of them.
+    /// </summary>
     private static ModelCluster Scattered()
     {
         var cluster = new ModelCluster(10) { Demand = 6.2, HasProvisioner = static _ => false };

@@ -6,7 +6,11 @@ using static Torc.Tests.Core.Scaling.ModelCluster;
 
 namespace Torc.Tests.Core.Scaling;
 
-/// <summary>Decisions are carried out once, whoever dies, fails or interferes.</summary>
+/// <summary>
+/// Tests that each autoscaling decision is carried out exactly once, despite crashes, failures and operator actions.
+/// The controller is the node that runs the autoscaler. It sends orders for new nodes to a provisioner, which starts
+/// and stops machines.
+/// </summary>
 public sealed class ScalingControllerTests
 {
     [Theory]
@@ -273,7 +277,16 @@ public sealed class ScalingControllerTests
     {
         var state = new ScalingState
         {
-            Policy = new ScalingPolicy { Mode = ScalingMode.On, IsPaused = true, NodesMin = 3, NodesMax = 9, P99GoalMs = 20, CoolDownSeconds = 60, ProcessorPercent = 70 },
+            Policy = new ScalingPolicy
+            {
+                Mode = ScalingMode.On,
+                IsPaused = true,
+                NodesMin = 3,
+                NodesMax = 9,
+                P99GoalMs = 20,
+                CoolDownSeconds = 60,
+                ProcessorPercent = 70
+            },
             Controller = 1,
             Task = ScalingTask.GivingBack,
             Orders = 4,
@@ -290,12 +303,19 @@ public sealed class ScalingControllerTests
         };
         ClusterMap.TryDecode(ScalingSteps.Set(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
 
-        Convert.ToHexString(map!.Scaling.Span).ShouldBe("020103000900140000003C00000046" + "0100060400000007000000020500080037000600" + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
+        Convert.ToHexString(map!.Scaling.Span).ShouldBe(
+            "020103000900140000003C00000046" + "0100060400000007000000020500080037000600"
+            + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
         ScalingSteps.Set(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
-        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack", "7 Withdrawing", "8 Rebalancing"]);
+        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(
+            ["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining",
+            "6 GivingBack", "7 Withdrawing", "8 Rebalancing"]);
     }
 
-    /// <summary>Three nodes that have just begun a task on their way to four, or back.</summary>
+    /// <summary>
+    /// Returns a cluster that has just started the given task, while growing from three nodes to four or shrinking
+    /// back.
+    /// </summary>
     private static ModelCluster Busy(ScalingTask task)
     {
         var cluster = new ModelCluster(3) { Demand = 2.7 };

@@ -6,7 +6,7 @@ using static Torc.Tests.Core.Scaling.ModelCluster;
 
 namespace Torc.Tests.Core.Scaling;
 
-/// <summary>What the controller decides under which load, and in which words.</summary>
+/// <summary>Tests the autoscaler's decisions under various loads, and the reasons that it reports.</summary>
 public sealed class ScalingRulesTests
 {
     [Fact]
@@ -89,7 +89,7 @@ public sealed class ScalingRulesTests
             @"^Node 2 is 88 % busy, and node \d is at 55 %\. Decided to move \d+ of weight from node 2 to node \d\.$");
         cluster.Map.Nodes.Sum(static node => node.Weight).ShouldBe(600);
         (3.3 * 1.6 * cluster.Map.CountReplicasOn(2) / 192).ShouldBeLessThan(0.7);
-        cluster.State.Notes.Length.ShouldBeLessThan(6, "it comes to rest");
+        cluster.State.Notes.Length.ShouldBeLessThan(6, "the weights must converge");
     }
 
     [Fact]

@@ -8,7 +8,10 @@ namespace Torc.Tests.Core.Cells.Chunks;
 
 public sealed class ChunkManifestTests
 {
-    /// <summary>The string "abc" as a checkpoint, and "d" appended in the tail of its journal.</summary>
+    /// <summary>
+    /// The manifest of the chunked string "abcd". It refers to one chunk with "abc", and has an inline journal entry
+    /// that appends "d".
+    /// </summary>
     private static readonly byte[] Stub = Convert.FromHexString(
         "07" + "01000000" + "09" + "04000000" + "00000000" + "14000000" + "BA7816BF8F01CFEA414140DE5DAE2223" + "03000000" + "00000000" + "00000000"
         + "11000000" + "0D000000" + "03000000" + "00000000" + "01000000" + "64");
@@ -42,7 +45,10 @@ public sealed class ChunkManifestTests
         }
     }
 
-    /// <summary>Another data centre has appended to the row before it, or to a copy of it in one piece.</summary>
+    /// <summary>
+    /// Another data center has appended to the value. Its write is based either on an older version than the manifest's
+    /// (4), or on an unchunked copy of the same version (5).
+    /// </summary>
     [Theory]
     [InlineData(4, false)]
     [InlineData(5, true)]

@@ -5,6 +5,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells.Large;
 
+/// <summary>
+/// Tests drafts: uncommitted changes of a large collection, which are applied in place, undone at the end, and then
+/// committed as one patch.
+/// </summary>
 public sealed class LargeDraftTests
 {
     private const int Elements = 1_000, Drafts = 100, ChangesMax = 24;
@@ -100,7 +104,9 @@ public sealed class LargeDraftTests
         }
     }
 
-    /// <summary>Changes stay near the ends, so that they often touch or overlap.</summary>
+    /// <summary>
+    /// Makes a random change near one end of the list, so that changes are often adjacent or overlap.
+    /// </summary>
     private static LargeEdit Change(LargeRow row, List<byte[]> model, SeededRandom random)
     {
         bool atHead = random.Below(2) == 0;

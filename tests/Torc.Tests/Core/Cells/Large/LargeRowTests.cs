@@ -6,7 +6,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells.Large;
 
-/// <summary>A large row beside the same row in one piece, through random changes that are made to both.</summary>
+/// <summary>
+/// Applies the same random changes to a large row, which is split into pages, and to a contiguous row, and compares the
+/// two. A "difference" is the binary diff that replicates an edit.
+/// </summary>
 public sealed class LargeRowTests
 {
     private ulong _stamp = 1;
@@ -75,7 +78,10 @@ public sealed class LargeRowTests
         elements.MoveNext().ShouldBeFalse();
     }
 
-    /// <summary>Each change names all that are under way, and tells of those only that came or went.</summary>
+    /// <summary>
+    /// A row records the request IDs of all updates in flight, but a difference carries only the IDs that were added or
+    /// removed.
+    /// </summary>
     [Fact]
     public void A_row_that_names_many_changes_does_not_send_them_again()
     {
@@ -107,7 +113,10 @@ public sealed class LargeRowTests
         }
     }
 
-    /// <summary>A peer, or a log, may have made its difference from rows in one piece, and cut elements anywhere.</summary>
+    /// <summary>
+    /// A difference from a peer or from the log may have been computed on contiguous rows, and so may split elements at
+    /// any byte.
+    /// </summary>
     [Fact]
     public void A_difference_that_cuts_elements_does_not_fit()
     {
@@ -219,7 +228,9 @@ public sealed class LargeRowTests
             int place = elements.Find(name);
             bool removes = random.Chance(0.45) && elements.Count > 1;
             if (place < 0)
-                elements.Add(name, kind == RowKind.Hash ? Encoding.ASCII.GetBytes($"{random.Below(100)}") : default, kind == RowKind.SortedSet ? random.Below(50) / 4.0 : 0);
+                elements.Add(
+                    name, kind == RowKind.Hash ? Encoding.ASCII.GetBytes($"{random.Below(100)}") : default,
+                    kind == RowKind.SortedSet ? random.Below(50) / 4.0 : 0);
             else if (removes)
                 elements.Remove(place);
             else if (kind == RowKind.Hash)

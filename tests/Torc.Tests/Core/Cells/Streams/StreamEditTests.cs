@@ -7,7 +7,7 @@ using Torc.Core.Cells.Streams;
 
 namespace Torc.Tests.Core.Cells.Streams;
 
-/// <summary>Packed streams beside a plain list of what they hold, through random changes.</summary>
+/// <summary>Applies random changes to packed streams, and compares them with a plain list as the model.</summary>
 public sealed class StreamEditTests
 {
     private sealed record Twin(StreamId Id, string Fields);
@@ -43,21 +43,28 @@ public sealed class StreamEditTests
         }
     }
 
-    /// <summary>The bytes on disk and wire.</summary>
+    /// <summary>These bytes are stored on disk and sent between nodes, so they must not change.</summary>
     [Fact]
     public void Encodings_are_frozen()
     {
         byte[] packed = Add([], new StreamId(300, 1), ("f", "v"));
-        Convert.ToHexString(packed).ShouldBe("13000000" + "00000000" + "01" + "01" + "AC0201" + "0000" + "0F000000" + "0100" + "AC0201" + "03010166" + "0001" + "00" + "020176" + "00");
+        Convert.ToHexString(packed).ShouldBe(
+            "13000000" + "00000000" + "01" + "01" + "AC0201" + "0000"
+            + "0F000000" + "0100" + "AC0201" + "03010166" + "0001" + "00" + "020176" + "00");
 
         packed = Add(packed, new StreamId(301, 0), ("f", "w"));
-        Convert.ToHexString(packed).ShouldBe("19000000" + "00000000" + "02" + "02" + "AD0200" + "0000" + "15000000" + "0200" + "AC0201" + "03010166" + "0001" + "00" + "020176" + "0100" + "00" + "020177" + "00");
+        Convert.ToHexString(packed).ShouldBe(
+            "19000000" + "00000000" + "02" + "02" + "AD0200" + "0000"
+            + "15000000" + "0200" + "AC0201" + "03010166" + "0001" + "00" + "020176"
+            + "0100" + "00" + "020177" + "00");
 
         using StreamGroup group = StreamGroup.Create(new StreamId(300, 1), 1);
         group.Give(new StreamId(300, 1), group.AddConsumer("c"u8, 5), 6, 1);
         var edit = new StreamEdit(new StreamView([]));
         edit.SetGroup("g"u8, group);
-        Convert.ToHexString(Pack(edit, [])).ShouldBe("00000000" + "00000000" + "00" + "00" + "0000" + "0000" + "01" + "0167" + "10000000" + "AC0201" + "02" + "01" + "0163" + "05" + "00" + "01" + "AC0201" + "00" + "06" + "01");
+        Convert.ToHexString(Pack(edit, [])).ShouldBe(
+            "00000000" + "00000000" + "00" + "00" + "0000" + "0000" + "01" + "0167"
+            + "10000000" + "AC0201" + "02" + "01" + "0163" + "05" + "00" + "01" + "AC0201" + "00" + "06" + "01");
     }
 
     [Fact]
@@ -92,7 +99,9 @@ public sealed class StreamEditTests
         (stream.Count, stream.Added, stream.LastId, stream.BlockCount).ShouldBe((0, 2, new StreamId(2, 2), 0));
     }
 
-    /// <summary>Whatever the bytes are, they give a stream or an error: no read behind them, and no loop without end.</summary>
+    /// <summary>
+    /// Arbitrary bytes must either decode or throw, without reading out of bounds or looping forever.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -121,7 +130,7 @@ public sealed class StreamEditTests
         }
     }
 
-    /// <summary>Looks at everything and changes something; false when the bytes were refused.</summary>
+    /// <summary>Reads the whole stream and makes some edits. Returns false if the bytes were rejected.</summary>
     private static bool UseAll(byte[] packed)
     {
         try
@@ -163,7 +172,9 @@ public sealed class StreamEditTests
         }
         if (drawn < 9)
         {
-            (string, string)[] fields = [.. Enumerable.Range(0, 1 + random.Below(2)).Select(_ => (Names[random.Below(2) * random.Below(Names.Length)], new string('v', random.Below(valueBytesMax))))];
+            (string, string)[] fields = [.. Enumerable.Range(0, 1 + random.Below(2)).Select(_ => (
+                Names[random.Below(2) * random.Below(Names.Length)],
+                new string('v', random.Below(valueBytesMax))))];
             StreamId id = random.Chance(0.5) ? stream.LastId.Next : new StreamId(stream.LastId.Ms + 1 + (ulong)random.Below(300), (ulong)random.Below(3));
             edit.Add(id, FieldsOf(fields));
             twins.Add(new Twin(id, Text(fields)));
@@ -179,7 +190,7 @@ public sealed class StreamEditTests
         return Pack(edit, packed);
     }
 
-    /// <summary>The id of an entry, one beside it, or an end.</summary>
+    /// <summary>Returns the ID of a random entry, an ID adjacent to it, or the minimum or maximum ID.</summary>
     private static StreamId Near(List<Twin> twins, SeededRandom random)
     {
         if (twins.Count == 0 || random.Chance(0.1))

@@ -4,7 +4,9 @@ using Torc.Core.Cells.Streams;
 
 namespace Torc.Tests.Core.Cells.Streams;
 
-/// <summary>Groups of a stream beside plain dictionaries of what they hold, through random changes.</summary>
+/// <summary>
+/// Applies random changes to a stream's consumer groups, and compares them with a model made of dictionaries.
+/// </summary>
 public sealed class StreamGroupTests
 {
     private sealed class Twin
@@ -100,7 +102,10 @@ public sealed class StreamGroupTests
         string[] names = [.. group.ConsumersByName().Select(place => Encoding.ASCII.GetString(group.NameOf(place)))];
         names.ShouldBe(twin.Consumers.Order(StringComparer.Ordinal), ignoreOrder: false, where);
         for (int place = 0; place < group.Consumers.Length; place++)
-            group.Consumers[place].Pending.ShouldBe(twin.Pending.Values.Count(pending => pending.Consumer == Encoding.ASCII.GetString(group.NameOf(place))), where);
+            group.Consumers[place].Pending.ShouldBe(
+                twin.Pending.Values.Count(
+                pending => pending.Consumer == Encoding.ASCII.GetString(group.NameOf(place))),
+                where);
         group.Pending.ToArray().Select(entry => (entry.Id, (Encoding.ASCII.GetString(group.NameOf(entry.Consumer)), entry.DeliveredMs, entry.Deliveries)))
             .ShouldBe(twin.Pending.Select(static pending => (pending.Key, pending.Value)), where);
     }

@@ -7,7 +7,10 @@ namespace Torc.Tests.Core.Cells.Trees;
 
 public sealed class OrderedRowTests
 {
-    /// <summary>A coordinator that keeps the set in one piece appends a member, and drops the flag.</summary>
+    /// <summary>
+    /// A paged set has a header flag that marks it as ordered by name. A coordinator that stores the set unpaged
+    /// appends new members at the end, and clears that flag.
+    /// </summary>
     [Fact]
     public void A_row_in_name_order_does_not_take_an_edit_that_ends_the_order()
     {

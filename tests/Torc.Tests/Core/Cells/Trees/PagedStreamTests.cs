@@ -7,7 +7,9 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Tests.Core.Cells.Trees;
 
-/// <summary>Random patches of a paged stream, beside the same stream in one piece.</summary>
+/// <summary>
+/// Applies the same random patches to a paged stream and to a contiguous one, and compares their bytes.
+/// </summary>
 public sealed class PagedStreamTests : INodeSource
 {
     [Theory]
@@ -45,7 +47,7 @@ public sealed class PagedStreamTests : INodeSource
         ValuePatch.Apply(RowKind.Stream, before, patch.Written, after);
         if (before.Length > 0 && random.Chance(0.3))
         {
-            // A replica that has the stream in one piece sends splices that ignore where the blocks end.
+            // A replica that stores the stream contiguously sends byte ranges that ignore block boundaries.
             patch.Clear();
             var writer = new PatchWriter(patch);
             writer.Differing(0, ContentOf(before), ContentOf(after.Written));

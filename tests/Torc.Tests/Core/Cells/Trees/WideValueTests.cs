@@ -8,7 +8,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells.Trees;
 
-/// <summary>Offsets above 4 GB, on a list whose leaves are all the same node, so that it takes no room.</summary>
+/// <summary>
+/// Tests offsets above 4 GB. All leaves of the list's tree are the same node, so the list needs almost no memory.
+/// </summary>
 public sealed class WideValueTests
 {
     private const int ElementBytes = 60_000, Children = 50, Count = Children * Children * Children;

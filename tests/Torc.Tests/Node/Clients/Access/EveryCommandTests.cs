@@ -3,11 +3,15 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Tests.Node.Clients.Access;
 
-/// <summary>Every command crossed with every kind of rule, sent by a client. Which commands have keys and channels is taken from their usage lines, which the door does not go by.</summary>
+/// <summary>
+/// Sends every command under every kind of ACL rule. The test derives which commands have keys from their syntax
+/// strings, independently of the key specs that the ACL check uses.
+/// </summary>
 public sealed class EveryCommandTests
 {
     private const string Secret = "secret";
-    private static readonly CommandSpec[] Commands = [.. CommandFamilies.CreateTable().Public.Where(static spec => spec.Subcommands.Count == 0 || spec.Name == "command")];
+    private static readonly CommandSpec[] Commands = [.. CommandFamilies.CreateTable().Public
+        .Where(static spec => spec.Subcommands.Count == 0 || spec.Name == "command")];
     private static readonly string[] BeforeLogin = ["auth", "hello", "quit", "reset"];
     private static readonly string[] WithChannels = ["subscribe", "psubscribe", "ssubscribe", "publish", "spublish"];
 
@@ -26,7 +30,9 @@ public sealed class EveryCommandTests
 
     [Fact]
     public void Each_is_allowed_by_its_name_and_by_all() =>
-        Commands.Where(spec => spec.Name != "torc.request" && (IsDenied(Reply("only-" + spec.Name, spec)) || IsDenied(Reply("all", spec)))).Select(static spec => spec.Name).ShouldBeEmpty();
+        Commands.Where(spec => spec.Name != "torc.request"
+            && (IsDenied(Reply("only-" + spec.Name, spec)) || IsDenied(Reply("all", spec))))
+            .Select(static spec => spec.Name).ShouldBeEmpty();
 
     [Fact]
     public void Each_is_denied_by_its_name_and_by_nothing_allowed()
@@ -54,7 +60,8 @@ public sealed class EveryCommandTests
 
     [Fact]
     public void Each_asks_for_a_login() =>
-        Commands.Where(spec => Reply(null, spec) != "-NOAUTH Authentication required.").Select(static spec => spec.Name).ShouldBe(BeforeLogin, ignoreOrder: true);
+        Commands.Where(spec => Reply(null, spec) != "-NOAUTH Authentication required.")
+            .Select(static spec => spec.Name).ShouldBe(BeforeLogin, ignoreOrder: true);
 
     [Fact]
     public void Each_is_in_a_category_that_rules_can_name()
@@ -63,13 +70,18 @@ public sealed class EveryCommandTests
         Commands.Where(spec => spec.Categories.Count == 0 || !spec.Categories.All(known.Contains)).Select(static spec => spec.Name).ShouldBeEmpty();
     }
 
-    private static bool IsDenied(string reply) => reply.StartsWith("-NOPERM", StringComparison.Ordinal) || reply.StartsWith("-NOAUTH", StringComparison.Ordinal);
+    private static bool IsDenied(string reply) =>
+        reply.StartsWith("-NOPERM", StringComparison.Ordinal)
+        || reply.StartsWith("-NOAUTH", StringComparison.Ordinal);
 
-    private static bool HasKey(CommandSpec spec) => spec.Syntax.Split(' ', '[', ']').Any(static word => word is "key" or "key1" or "source" or "destination" or "destkey" or "dst");
+    private static bool HasKey(CommandSpec spec) => spec.Syntax.Split(' ', '[', ']')
+        .Any(static word => word is "key" or "key1" or "source" or "destination" or "destkey" or "dst");
 
     private string[] DeniedTo(string user, string error) => [.. Commands.Where(spec => Reply(user, spec) == error).Select(static spec => spec.Name)];
 
-    /// <summary>On a connection of its own. What runs may answer late, or never.</summary>
+    /// <summary>
+    /// Sends the command on a new connection, because an allowed command may reply late or block forever.
+    /// </summary>
     private string Reply(string? user, CommandSpec spec)
     {
         LoopNode node = _cluster[0];
@@ -80,7 +92,10 @@ public sealed class EveryCommandTests
         return node.Call(Call(spec));
     }
 
-    /// <summary>As many arguments as it takes, with the secret wherever a key or a channel may stand.</summary>
+    /// <summary>
+    /// Builds a call with the required number of arguments, using the protected name wherever a key or channel could
+    /// be.
+    /// </summary>
     private static string[] Call(CommandSpec spec)
     {
         if (spec.Name == "torc.request")

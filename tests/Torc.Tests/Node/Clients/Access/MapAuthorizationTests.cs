@@ -3,7 +3,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Access;
 
-/// <summary>A change of the cluster map is authorized against the users of the map that it follows.</summary>
+/// <summary>
+/// Tests that a change of the cluster map is authorized against the ACL users of the latest map, and not those of a
+/// stale node. A policy change first fences its database, which blocks writes to it.
+/// </summary>
 public sealed class MapAuthorizationTests
 {
     private const int Stale = 2;
@@ -39,7 +42,10 @@ public sealed class MapAuthorizationTests
         _cluster.Ask(Stale, "ACL LOG").ShouldContain("$8 username $3 ada");
     }
 
-    /// <summary>The links only stall, because a node that sees a peer as down does not even propose a fence.</summary>
+    /// <summary>
+    /// The links are only stalled and not closed, because a node that sees a peer as down would not even propose the
+    /// fence.
+    /// </summary>
     [Theory]
     [InlineData(ClusterLevel.Policies)]
     [InlineData(ClusterLevel.KeyspaceFences)]
@@ -122,7 +128,9 @@ public sealed class MapAuthorizationTests
 
     private ClusterMap Map => _cluster[0].Node.View.Map!;
 
-    /// <summary>Waits until the command's first map is decided, but not for its reply.</summary>
+    /// <summary>
+    /// Sends the command and waits for the first new cluster map that it causes, but not for its reply.
+    /// </summary>
     private static void Decide(IndexedCluster cluster, int node, string command)
     {
         ulong epoch = cluster[0].Node.View.Map!.Epoch;
@@ -135,7 +143,9 @@ public sealed class MapAuthorizationTests
         }
     }
 
-    /// <summary>Returns the epoch of the map that has the revocation.</summary>
+    /// <summary>
+    /// Runs the revocation while the stale node is cut off, and returns the epoch of the resulting map.
+    /// </summary>
     private ulong RevokeWithoutStaleNode(string revocation)
     {
         _cluster.Loop.Kill(Stale);

@@ -3,7 +3,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Access;
 
-/// <summary>However an ACL file was saved, it is either read correctly or refused. It never opens the node.</summary>
+/// <summary>
+/// Whatever its encoding or line endings, an ACL file is either read correctly or refused. A misread file must never
+/// leave the node open to unauthenticated clients.
+/// </summary>
 public sealed class UserFileTests
 {
     private const string Users = "# users\nuser default off\nuser shop on >pw ~shop:* +@all\n";

@@ -5,7 +5,7 @@ using Torc.Tests.Commands;
 
 namespace Torc.Tests.Node.Clients.Access;
 
-/// <summary>Users of a cluster of three nodes, each with a client.</summary>
+/// <summary>Tests ACL users on a cluster of three nodes, each with its own client.</summary>
 public sealed class UserTests
 {
     private const string NoKey = "-NOPERM No permissions to access a key";
@@ -25,7 +25,7 @@ public sealed class UserTests
 
         _cluster[1].CallTogether("AUTH ada three", "AUTH ada two", "SET ada:1 v", "GET bob:1", "DEL ada:1")
             .ShouldBe($"{WrongPassword} +OK +OK {NoKey} -NOPERM User ada has no permissions to run the 'del' command");
-        _cluster[2].CallTogether("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "it has met no other node yet");
+        _cluster[2].CallTogether("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "even before it reaches a peer");
     }
 
     [Fact]
@@ -71,7 +71,9 @@ public sealed class UserTests
         _cluster.Elapse(3_000);
 
         Enumerable.Range(0, 3).Select(node => _cluster[node].TakeOutput()).ShouldAllBe(static reply => reply == "+OK");
-        _cluster[0].Call("ACL", "LIST").Split(' ').Where(static word => word.EndsWith(":*", StringComparison.Ordinal)).ShouldBe(["~0:*", "~1:*", "~2:*"], ignoreOrder: true);
+        _cluster[0].Call("ACL", "LIST").Split(' ')
+            .Where(static word => word.EndsWith(":*", StringComparison.Ordinal))
+            .ShouldBe(["~0:*", "~1:*", "~2:*"], ignoreOrder: true);
     }
 
     [Fact]
@@ -107,7 +109,7 @@ public sealed class UserTests
         _cluster[1].IsClosing.ShouldBeTrue();
 
         LogIn(2, "~* +@all");
-        Change(2, "ACL DELUSER ada").ShouldBe(":1", "who deletes itself is answered");
+        Change(2, "ACL DELUSER ada").ShouldBe(":1", "a user who deletes itself still gets the reply");
         _cluster[2].IsClosing.ShouldBeTrue();
     }
 
@@ -214,7 +216,9 @@ public sealed class UserTests
         _cluster[1].Call("AUTH", "ada", "one").ShouldBe(WrongPassword);
 
         file.Text += "user bob on hunter2\nuser eve +nothing\n";
-        _cluster[0].Call("ACL", "LOAD").ShouldStartWith("-ERR users.acl:3: Error in rule 2: Syntax error. users.acl:4: Error in applying operation '+nothing': Unknown command");
+        _cluster[0].Call("ACL", "LOAD").ShouldStartWith(
+            "-ERR users.acl:3: Error in rule 2: Syntax error. "
+            + "users.acl:4: Error in applying operation '+nothing': Unknown command");
         _cluster[0].Call("ACL", "SAVE").ShouldBe("+OK");
         file.Text += "user bob on nopass\n";
         Change(0, "ACL LOAD").ShouldBe("+OK");
@@ -244,9 +248,13 @@ public sealed class UserTests
         _cluster[0].Node.Access.Audit = records.Add;
         _cluster[0].Reconnect();
         Change(0, "ACL SETUSER ada on >hunter2 ~mine +@all -flushall").ShouldBe("+OK");
-        _cluster[0].CallTogether("ACL SETUSER ada hunter2", "AUTH ada hunter3", "AUTH hunter2 ada", "AUTH ada hunter2", "SET mine hunter2", "SET other hunter2", "FLUSHALL", "MULTI", "FLUSHDB", "DISCARD");
+        _cluster[0].CallTogether(
+            "ACL SETUSER ada hunter2", "AUTH ada hunter3", "AUTH hunter2 ada", "AUTH ada hunter2",
+            "SET mine hunter2", "SET other hunter2", "FLUSHALL", "MULTI", "FLUSHDB", "DISCARD");
 
-        records.Select(static record => $"{record.User} {record.Outcome} {record.Origin} {record.Command} {record.Reason} {record.Subject} {string.Join(' ', record.Arguments)}").ShouldBe(
+        records.Select(static record =>
+            $"{record.User} {record.Outcome} {record.Origin} {record.Command} {record.Reason} {record.Subject} "
+            + $"{string.Join(' ', record.Arguments)}").ShouldBe(
         [
             "default allowed toplevel acl|setuser   ACL SETUSER ada on (redacted) ~mine +@all -flushall",
             "default allowed toplevel acl|setuser   ACL SETUSER ada (redacted)",
@@ -291,7 +299,9 @@ public sealed class UserTests
         return _cluster[node].TakeOutput();
     }
 
-    /// <summary>Hands what the command asks for to the node's control plane, as a process does.</summary>
+    /// <summary>
+    /// Sends the command, and submits its cluster map change to the node's control plane, as the real server would.
+    /// </summary>
     private void Ask(int node, string command)
     {
         _cluster[node].CallTogether(command).ShouldBeEmpty();

@@ -47,7 +47,7 @@ public sealed class LatencyMonitorTests
         cluster[0].Call("LATENCY", "LATEST").ShouldBe("*0");
         cluster.Cut(1, 0);
         cluster.Cut(2, 0);
-        cluster[0].Send("SET", "key", "value").ShouldBe("", "the answers of the others are on their way");
+        cluster[0].Send("SET", "key", "value").ShouldBe("", "the replicas' replies are delayed");
         cluster.Elapse(200);
         cluster.Heal(1, 0);
         cluster.Heal(2, 0);

@@ -27,7 +27,11 @@ public sealed class NodeMetricsTests
     public void Hits_and_misses_are_those_of_reads_and_of_writes_that_answer_the_old_value()
     {
         LoopNode node = new LoopCluster(nodes: 1)[0];
-        foreach (string command in new[] { "SET a 1", "GET a", "GET none", "MGET a none a", "EXISTS a", "TTL a", "SET a 2 GET", "GETSET a 3", "SETNX a 4", "INCR a", "RENAME a b", "GETDEL b", "GETDEL b", "DEL b" })
+        foreach (string command in new[]
+        {
+            "SET a 1", "GET a", "GET none", "MGET a none a", "EXISTS a", "TTL a", "SET a 2 GET", "GETSET a 3",
+            "SETNX a 4", "INCR a", "RENAME a b", "GETDEL b", "GETDEL b", "DEL b"
+        })
             node.Call(command.Split(' '));
         KeysOf(node).ShouldBe((8, 3));
         node.Call("NOPE").ShouldStartWith("-ERR");

@@ -4,7 +4,7 @@ using Torc.Node.Replication.Notifications;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
-/// <summary>Who hears what, with subscribers and publishers at different nodes.</summary>
+/// <summary>Tests pub/sub delivery with subscribers and publishers on different nodes.</summary>
 public sealed class BrokerTests
 {
     private readonly LoopCluster _cluster = new(3);
@@ -31,10 +31,11 @@ public sealed class BrokerTests
         _cluster.Cut(0, 2);
         _cluster[0].Call("SUBSCRIBE", "news").ShouldBe("");
         Publish(1, "PUBLISH", "news", "early").ShouldBe(":1");
-        _cluster[0].TakeOutput().ShouldBe("", "before it is confirmed it gets nothing");
+        _cluster[0].TakeOutput().ShouldBe("", "no message may precede the confirmation");
         _cluster.Heal(0, 2);
         _cluster.Run();
-        _cluster[0].TakeOutput().ShouldBe("*3 $9 subscribe $4 news :1 *3 $7 message $4 news $5 early", "who was counted gets the message");
+        _cluster[0].TakeOutput().ShouldBe(
+            "*3 $9 subscribe $4 news :1 *3 $7 message $4 news $5 early", "PUBLISH counted this subscriber");
         Publish(2, "PUBLISH", "news", "hello").ShouldBe(":1");
         _cluster[0].TakeOutput().ShouldBe("*3 $7 message $4 news $5 hello");
     }
@@ -104,7 +105,9 @@ public sealed class BrokerTests
     [Fact]
     public void Members_that_do_not_know_of_subscribers_are_told_nothing()
     {
-        var older = new LoopCluster(2, levelMax: ClusterLevel.Publications - 1, options: new NodeOptions { KeyEvents = KeyEventKinds.All | KeyEventKinds.ToEvents });
+        var older = new LoopCluster(
+            2, levelMax: ClusterLevel.Publications - 1,
+            options: new NodeOptions { KeyEvents = KeyEventKinds.All | KeyEventKinds.ToEvents });
         older[0].Call("SET", "k", "v").ShouldBe("+OK");
         older[0].Call("SUBSCRIBE", "news").ShouldStartWith("-ERR 'subscribe' requires cluster level 5");
         older[0].Call("PUBLISH", "news", "hello").ShouldStartWith("-ERR 'publish' requires cluster level 5");
@@ -113,7 +116,8 @@ public sealed class BrokerTests
     [Fact]
     public void Cluster_clients_subscribe_to_a_shard_channel_at_the_master_of_its_slot_until_that_moves()
     {
-        string channel = Enumerable.Range(0, 100).Select(static i => $"channel{i}").First(name => _cluster[0].ReplicasOf(name)[0] == 0 && _cluster[0].ReplicasOf(name)[1] == 1);
+        string channel = Enumerable.Range(0, 100).Select(static i => $"channel{i}")
+            .First(name => _cluster[0].ReplicasOf(name)[0] == 0 && _cluster[0].ReplicasOf(name)[1] == 1);
         _cluster[1].Reconnect(isOfCluster: true);
         _cluster[1].Call("CLUSTER", "SLOTS").ShouldNotBeEmpty();
         _cluster.Elapse(10_000);

@@ -4,7 +4,9 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
-/// <summary>Clients of four nodes that subscribe and publish at random, against lists.</summary>
+/// <summary>
+/// Clients of four nodes subscribe and publish at random, and the deliveries are compared with a simple model.
+/// </summary>
 public sealed class BrokerTwinTests
 {
     private const int Nodes = 4;
@@ -51,7 +53,9 @@ public sealed class BrokerTwinTests
                     break;
                 default:
                     string payload = step.ToString(CultureInfo.InvariantCulture);
-                    int[] expected = [.. Enumerable.Range(0, Nodes).Select(other => (channels[other].Contains(channel) ? 1 : 0) + patterns[other].Count(one => Matches(one, channel)))];
+                    int[] expected = [.. Enumerable.Range(0, Nodes).Select(other =>
+                        (channels[other].Contains(channel) ? 1 : 0)
+                        + patterns[other].Count(one => Matches(one, channel)))];
                     cluster[node].Receive(Command("PUBLISH", channel, payload));
                     cluster.Run();
                     string[] heard = [.. Enumerable.Range(0, Nodes).Select(other => cluster[other].TakeOutput())];
@@ -64,7 +68,7 @@ public sealed class BrokerTwinTests
         }
     }
 
-    /// <summary>Publishers do not wait for anybody, and links carry their frames at their own pace.</summary>
+    /// <summary>Publishers do not wait for replies, and messages between nodes are delivered at random times.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -96,7 +100,8 @@ public sealed class BrokerTwinTests
             heard[node] += cluster[node].TakeOutput();
             for (int from = 0; from < Nodes; from++)
             {
-                int[] numbers = [.. heard[node].Split($"<{from} ").Skip(1).Select(static rest => int.Parse(rest[..rest.IndexOf('>')], CultureInfo.InvariantCulture))];
+                int[] numbers = [.. heard[node].Split($"<{from} ").Skip(1)
+                    .Select(static rest => int.Parse(rest[..rest.IndexOf('>')], CultureInfo.InvariantCulture))];
                 numbers.ShouldBe(Enumerable.Range(0, messages), $"seed {seed}: from {from} at {node}");
             }
         }

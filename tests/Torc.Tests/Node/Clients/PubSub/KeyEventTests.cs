@@ -5,7 +5,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
-/// <summary>Keyspace notifications: named as in Redis, told once, whichever node makes the change.</summary>
+/// <summary>
+/// Tests that keyspace notifications have the same names as in Redis and are published once, whichever node makes the
+/// change.
+/// </summary>
 public sealed class KeyEventTests
 {
     private readonly LoopCluster _cluster = new(3);
@@ -104,11 +107,17 @@ public sealed class KeyEventTests
         Heard(_cluster[0].TakeOutput()).ShouldBe("set k");
     }
 
-    /// <summary>One that changes a key and is missing in the table of events would change it in silence. Those of memcached name theirs as they run, and Redis tells nothing of what consumers have.</summary>
+    /// <summary>
+    /// A write command that is missing from the event table would modify keys without a notification. The listed
+    /// exceptions either choose their event at run time, as the memcached commands do, or have no event in Redis, like
+    /// most consumer group commands.
+    /// </summary>
     [Fact]
     public void Every_command_that_changes_a_key_has_an_event() =>
         CommandFamilies.CreateTable().All
-            .Where(static spec => spec is { IsWrite: true, Kind: CommandKind.Write or CommandKind.ReadModifyWrite, EventNumber: 0 } && !spec.Has(CommandFlags.Internal))
+            .Where(static spec =>
+                spec is { IsWrite: true, Kind: CommandKind.Write or CommandKind.ReadModifyWrite, EventNumber: 0 }
+                && !spec.Has(CommandFlags.Internal))
             .Select(static spec => spec.Name).ShouldBe(
             [
                 "torc.mcdel", "torc.mcincr", "torc.mcset", "torc.mctouch", "xack", "xackdel", "xautoclaim", "xcfgset",
@@ -135,7 +144,9 @@ public sealed class KeyEventTests
         _cluster.Elapse(40);
     }
 
-    /// <summary>The last words of messages.</summary>
+    /// <summary>Returns the payloads of the received messages, separated by spaces.</summary>
     private static string Heard(string output) =>
-        string.Join(' ', output.Split('*', StringSplitOptions.RemoveEmptyEntries).Select(static message => message.Trim().Split(' ')[^1]).Where(static word => !word.StartsWith('$')));
+        string.Join(' ', output.Split('*', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static message => message.Trim().Split(' ')[^1])
+            .Where(static word => !word.StartsWith('$')));
 }

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
-/// <summary>MONITOR, as redis-server 7.0 prints it.</summary>
+/// <summary>Tests MONITOR. The expected output comes from redis-server 7.0.</summary>
 public sealed partial class MonitorTests
 {
     private readonly LoopCluster _cluster = new(1);
@@ -18,7 +18,10 @@ public sealed partial class MonitorTests
     [InlineData("ECHO a\n\r\t\a\b\\\u0000", "[0 client] 'ECHO' 'a\\n\\r\\t\\a\\b\\\\\\x00'")]
     [InlineData("MULTI|SET a b|DBSIZE|GET a|EXEC", "[0 client] 'MULTI'|[0 client] 'SET' 'a' 'b'|[0 client] 'DBSIZE'|[0 client] 'GET' 'a'|[0 client] 'EXEC'")]
     [InlineData("MULTI|SET a|EXEC", "[0 client] 'MULTI'|[0 client] 'EXEC'")]
-    [InlineData("EVAL redis.call('set','k',1);redis.call('incr','k') 0", "[0 client] 'EVAL' 'redis.call('set','k',1);redis.call('incr','k')' '0'|[0 lua] 'set' 'k' '1'|[0 lua] 'incr' 'k'")]
+    [InlineData(
+        "EVAL redis.call('set','k',1);redis.call('incr','k') 0",
+        "[0 client] 'EVAL' 'redis.call('set','k',1);redis.call('incr','k')' '0'"
+        + "|[0 lua] 'set' 'k' '1'|[0 lua] 'incr' 'k'")]
     public void Commands_are_shown_once_and_without_secrets(string commands, string shown)
     {
         _cluster[0].Call("MONITOR").ShouldBe("+OK");
@@ -39,9 +42,14 @@ public sealed partial class MonitorTests
 
     [Fact]
     public void A_connection_is_no_monitor_within_a_transaction() =>
-        _cluster[0].CallTogether("MULTI", "MONITOR", "EXEC").ShouldBe("+OK -ERR MONITOR isn't allowed for DENY BLOCKING client -EXECABORT Transaction discarded because of previous errors.");
+        _cluster[0].CallTogether("MULTI", "MONITOR", "EXEC").ShouldBe(
+            "+OK -ERR MONITOR isn't allowed for DENY BLOCKING client "
+            + "-EXECABORT Transaction discarded because of previous errors.");
 
-    /// <summary>A monitor sees its own commands, too: their lines stand between the replies.</summary>
+    /// <summary>
+    /// Runs commands and collects their MONITOR lines. A monitoring connection also sees its own commands, interleaved
+    /// with their replies.
+    /// </summary>
     private void Client(params string[] commands)
     {
         foreach (string command in commands)

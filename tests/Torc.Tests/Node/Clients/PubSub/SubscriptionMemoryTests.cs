@@ -17,7 +17,7 @@ public sealed class SubscriptionMemoryTests
 
         node.Call(subscribe, first).ShouldEndWith(":1");
         node.Call(subscribe, second).ShouldBe(Full);
-        node.Call(subscribe, first).ShouldEndWith(":1"); // it adds nothing
+        node.Call(subscribe, first).ShouldEndWith(":1"); // a repeated subscription needs no memory
 
         node.Call(unsubscribe, first).ShouldEndWith(":0");
         node.Call(subscribe, second).ShouldEndWith(":1");

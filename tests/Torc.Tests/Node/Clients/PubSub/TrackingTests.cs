@@ -2,7 +2,10 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
-/// <summary>CLIENT TRACKING: who keeps what it has read is told when that may have changed, whichever node changes it and however.</summary>
+/// <summary>
+/// Tests CLIENT TRACKING. A client that caches a key must get an invalidation whenever the key may have changed, by any
+/// command on any node.
+/// </summary>
 public sealed class TrackingTests
 {
     private const string Null = ">2 $10 invalidate _";
@@ -37,7 +40,7 @@ public sealed class TrackingTests
             _cluster[2].Call(command.Split(' ')).ShouldNotStartWith("-");
         _cluster.Run();
 
-        _cluster[0].TakeOutput().ShouldBe(">2 $10 invalidate *1 $1 k", "it is told once, since it has not read the key again");
+        _cluster[0].TakeOutput().ShouldBe(">2 $10 invalidate *1 $1 k", "only once, because the key was not read again");
     }
 
     [Fact]
@@ -75,7 +78,10 @@ public sealed class TrackingTests
         _cluster[0].TakeOutput().ShouldBe("+OK");
     }
 
-    /// <summary>Its coordinator told the writer that nobody can say, and was the only one to have it. Later it comes to the copies that the reader was answered by.</summary>
+    /// <summary>
+    /// The write times out, and only its coordinator stores it. It later spreads to the replicas from which the
+    /// tracking client read the key.
+    /// </summary>
     [Fact]
     public void A_write_that_timed_out_is_told_when_it_comes_to_other_copies()
     {
@@ -115,7 +121,7 @@ public sealed class TrackingTests
 
         _cluster.RestartLinks(2);
         _cluster.Elapse(400);
-        _cluster[0].TakeOutput().ShouldBe(Null, "what the node stored before it heard of the client was not told");
+        _cluster[0].TakeOutput().ShouldBe(Null, "the node may have stored writes before it learned of the client");
         _cluster[0].Call("GET", "k").ShouldBe("_");
         _cluster[2].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Run();

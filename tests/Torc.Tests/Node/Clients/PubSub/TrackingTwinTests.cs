@@ -5,12 +5,13 @@ using Torc.Protocols.Resp;
 namespace Torc.Tests.Node.Clients.PubSub;
 
 /// <summary>
-/// Clients of five nodes keep what they read, as simply as can be: a reply is kept, an invalidation is dropped, in the order in which they come. Meanwhile keys change, frames come late and
-/// nodes lose their links. When all is quiet, nobody keeps a value that is not there any more.
+/// Clients of five nodes each keep a naive client-side cache: a reply stores a key, and an invalidation removes it, in
+/// arrival order. At the same time, keys change, messages are delayed and nodes lose their connections. Once the
+/// cluster is idle, no cache may hold a stale value.
 /// </summary>
 public sealed class TrackingTwinTests
 {
-    private const int Nodes = 5; // of which three hold a key: others are told by them
+    private const int Nodes = 5; // A key has three replicas, so two nodes depend on invalidations from their peers.
     private static readonly string[] Keys = ["a", "b", "c", "d"];
 
     [Theory]
@@ -47,12 +48,13 @@ public sealed class TrackingTwinTests
             foreach (Reader reader in readers)
                 reader.Compare(cluster, $"seed {seed}, round {round}");
         }
-        readers.Sum(static reader => reader.Compared).ShouldBeGreaterThan(100, "or nothing was kept that could be old");
+        readers.Sum(static reader => reader.Compared).ShouldBeGreaterThan(100, "too few cached values were checked");
     }
 
     private static void Act(Reader reader, SeededRandom random)
     {
-        string key = Keys[random.Below(Keys.Length)], other = Keys[random.Below(Keys.Length)], value = random.Below(1_000).ToString(CultureInfo.InvariantCulture);
+        string key = Keys[random.Below(Keys.Length)], other = Keys[random.Below(Keys.Length)],
+            value = random.Below(1_000).ToString(CultureInfo.InvariantCulture);
         switch (random.Below(40))
         {
             case 0:
@@ -96,7 +98,8 @@ public sealed class TrackingTwinTests
     private sealed class Reader(LoopNode node)
     {
         private readonly Dictionary<string, string> _kept = [];
-        private readonly Queue<string?> _asked = new(); // keys whose values will come, and null for other replies
+        // For each pending reply, the key to cache it under, or null if the command is not a read.
+        private readonly Queue<string?> _asked = new();
 
         private string _last = "";
 

@@ -3,7 +3,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Clients.ScatterGather;
 
-/// <summary>Scans and flushes that skip empty partitions must not miss a key.</summary>
+/// <summary>
+/// Scans and flushes first ask the nodes which partitions are empty, and skip those. They must never miss a key as a
+/// result.
+/// </summary>
 public sealed class PartitionSurveyTests
 {
     private const int Partitions = 512;

@@ -4,8 +4,9 @@ using Torc.Core.Maps;
 namespace Torc.Tests.Node.Clients.Sessions;
 
 /// <summary>
-/// What other clients see of a connection's commands on different keys, while messages arrive in a random order. Each
-/// test also runs with the order "key", to show that its schedules can produce the anomaly.
+/// Tests the order in which other clients see a connection's pipelined commands on different keys, while messages
+/// arrive in random order. Most tests also run with the pipeline order "key", which orders only commands on the same
+/// key, to show that their schedules can produce the anomaly.
 /// </summary>
 public sealed class CrossKeyOrderTests
 {
@@ -27,7 +28,7 @@ public sealed class CrossKeyOrderTests
         var race = new Race(nodes, shards, order);
         int stale = Enumerable.Range(0, Rounds).Count(round =>
         {
-            // The update of a large hash takes two rounds, so the unlock can overtake it even on the same links.
+            // Updating a large hash takes two round trips, so the unlock can overtake it even on the same links.
             string padding = new('x', round % 3 == 0 ? 20_000 : 1);
             race.Prepare($"SET lock{round} first", $"HSET hash{round} n 1 padding {padding}");
             race.Start($"HSET hash{round} n 2", $"DEL lock{round}");
@@ -81,7 +82,7 @@ public sealed class CrossKeyOrderTests
         {
             race.Prepare();
             IEnumerable<string> load = Enumerable.Range(0, calls).Select(call => $"INCR n{round}.{call}");
-            // Without the PING, the load would join a series with the SADD.
+            // Without the PING, the INCRs would be committed together with the SADD instead of as a bulk load.
             race.Start([$"SADD begun{round} x", "PING", .. load, $"SET ready{round} 1"]);
             race.Repeat($"GET n{round}.0", until: "$1 1");
             race.Ask($"EXISTS begun{round}").ShouldBe(":1");
@@ -112,7 +113,9 @@ public sealed class CrossKeyOrderTests
     private static string KeysOf(int round, int calls) =>
         string.Join(' ', Enumerable.Range(0, calls).Select(call => $"n{round}.{call}"));
 
-    /// <summary>A writer on node 0 and an observer on node 1, with other slow links in each round.</summary>
+    /// <summary>
+    /// A writer on node 0 and an observer on node 1. Each round makes a different random set of links slow.
+    /// </summary>
     private sealed class Race(int nodes, int shards, PipelineOrder order)
     {
         private const int StepsMax = 1_000_000, StepsPerTick = 2_000;
@@ -122,7 +125,7 @@ public sealed class CrossKeyOrderTests
         private double[] _speeds = [];
         private int _steps;
 
-        /// <summary>Finishes the previous round.</summary>
+        /// <summary>Finishes the previous round, runs the setup commands, and chooses new link speeds.</summary>
         public void Prepare(params string[] commands)
         {
             for (_cluster.Run(); !_cluster[0].IsAtRest;)
@@ -135,7 +138,7 @@ public sealed class CrossKeyOrderTests
 
         public void Start(params string[] pipeline) => _cluster[0].SendTogether(pipeline);
 
-        /// <summary>Returns all replies.</summary>
+        /// <summary>Repeats the observer's command until it gets the given reply, and returns all replies.</summary>
         public List<string> Repeat(string command, string until)
         {
             List<string> replies = [Ask(command)];

@@ -5,7 +5,7 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>CLIENT PAUSE, as redis-server 7.0 has it.</summary>
+/// <summary>Tests CLIENT PAUSE. The expected behavior is that of redis-server 7.0.</summary>
 public sealed class PauseTests
 {
     private readonly LoopCluster _cluster = new(1);
@@ -32,7 +32,10 @@ public sealed class PauseTests
     [InlineData("GET k", "$-1")]
     [InlineData("SET k", "-ERR wrong number of arguments for 'set' command")]
     [InlineData("EVAL_RO return(1) 0", ":1")]
-    [InlineData("EVAL_RO redis.call('publish','c','m') 0", "-ERR Write commands are not allowed from read-only scripts. script: e3f339259617803606c81fee266b41d94531e207, on @user_script:1.")]
+    [InlineData(
+        "EVAL_RO redis.call('publish','c','m') 0",
+        "-ERR Write commands are not allowed from read-only scripts. "
+        + "script: e3f339259617803606c81fee266b41d94531e207, on @user_script:1.")]
     [InlineData("EVAL #!lua\tflags=no-writes\nreturn(2) 0", ":2")]
     public void What_does_not_write_goes_on(string command, string reply)
     {
@@ -45,11 +48,17 @@ public sealed class PauseTests
     [InlineData("allow-oom", "")]
     public void Of_a_function_its_flags_tell_whether_it_may_write(string flag, string reply)
     {
-        Node.Call("FUNCTION", "LOAD", $"#!lua name=l\nredis.register_function{{function_name='f', callback=function() return 1 end, flags={{'{flag}'}}}}").ShouldBe("$1 l");
+        Node.Call(
+            "FUNCTION", "LOAD",
+            $"#!lua name=l\nredis.register_function{{function_name='f', callback=function() return 1 end, "
+            + $"flags={{'{flag}'}}}}").ShouldBe("$1 l");
         Node.CallTogether("CLIENT PAUSE 1000 WRITE", "FCALL f 0").ShouldBe($"+OK {reply}".TrimEnd());
     }
 
-    /// <summary>An answer of the broker lets the session take commands again, unless one is held.</summary>
+    /// <summary>
+    /// The reply to PUBLISH normally makes the session resume reading commands. It must not do so while a command is
+    /// paused.
+    /// </summary>
     [Fact]
     public void None_overtakes_one_that_is_held()
     {
@@ -108,7 +117,10 @@ public sealed class PauseTests
         Node.TakeOutput().ShouldBe("+QUEUED *2 $1 2 +OK");
     }
 
-    /// <summary>It would never be asked to go on otherwise.</summary>
+    /// <summary>
+    /// A closed session must leave the count of paused commands. Otherwise <c>IsOver</c> would report forever that
+    /// there are commands to resume.
+    /// </summary>
     [Fact]
     public void A_client_that_leaves_is_not_waited_for()
     {

@@ -11,7 +11,11 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>Pipelines and multi-key reads that run as groups of transactions, and their ways out of a group.</summary>
+/// <summary>
+/// Tests pipelines and multi-key reads, which normally run optimistically as a group of transactions that commits in
+/// one batch. It also covers the fallbacks: running a command alone, or with holds, which make other requests for a key
+/// queue at its coordinator.
+/// </summary>
 public sealed class PipelineGroupTests
 {
     private static readonly string[] Templates =
@@ -305,7 +309,7 @@ public sealed class PipelineGroupTests
             .ShouldContain("requires cluster level 8");
     }
 
-    /// <summary>The key "cold" has the value "b", and is only on disk.</summary>
+    /// <summary>Creates a cluster in which the key "cold" has the value "b" and is only on disk.</summary>
     private static LoopCluster WithColdKey(int nodes)
     {
         var storage = new StorageOptions
@@ -345,7 +349,9 @@ public sealed class PipelineGroupTests
 
     private static Prepares PreparesAt(LoopNode node) => (Prepares)(node.Interceptor = new Prepares());
 
-    /// <summary>Records the batches and promise requests that a node gets from its peers.</summary>
+    /// <summary>
+    /// Records the batch prepare messages and Paxos promise requests that a node receives from its peers.
+    /// </summary>
     private sealed class Prepares : FrameTampering
     {
         public List<PrepareMode> Modes { get; } = [];

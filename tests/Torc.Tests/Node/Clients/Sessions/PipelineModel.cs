@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>A dictionary that answers commands one after another, as words: what a pipeline has to answer.</summary>
+/// <summary>
+/// A reference model for pipelines: a dictionary that runs commands one at a time, and returns the expected replies as
+/// text.
+/// </summary>
 internal sealed class PipelineModel
 {
     private const int Keys = 5;
@@ -72,7 +75,9 @@ internal sealed class PipelineModel
         }
     }
 
-    /// <summary>A reply in the same words; lists are sorted, since the order of KEYS is nobody's promise.</summary>
+    /// <summary>
+    /// Formats a real reply like those of the model. Arrays are sorted, because the order of KEYS is unspecified.
+    /// </summary>
     public static string Show(RespValue reply) => reply.Kind switch
     {
         RespKind.Null => "nil",

@@ -9,7 +9,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>One pipeline takes effect in its order, also around commands that take several steps and look at more than one key.</summary>
+/// <summary>
+/// Tests that a pipeline takes effect in order, even around multi-step and multi-key commands. A write is superseded if
+/// a replica already has a newer version, and is then retried with a new timestamp.
+/// </summary>
 public class PipelineOrderTests
 {
     public static TheoryData<string, string> Pipelines => new()
@@ -112,7 +115,9 @@ public class PipelineOrderTests
         {
             LoopNode node = new LoopCluster(nodes)[0];
             string last = $"k{keys - 1}";
-            node.CallTogether($"SET {last} older", $"MSET {pairs}", $"GET {last}", $"APPEND {last} er", $"EXISTS {all}", $"DEL {all}", $"SET {last} new", $"EXISTS {all}", $"GET {last}")
+            node.CallTogether(
+                $"SET {last} older", $"MSET {pairs}", $"GET {last}", $"APPEND {last} er", $"EXISTS {all}",
+                $"DEL {all}", $"SET {last} new", $"EXISTS {all}", $"GET {last}")
                 .ShouldBe($"+OK +OK $3 old :5 :{keys} :{keys} +OK :1 $3 new", $"{nodes} nodes");
         }
     }
@@ -147,7 +152,10 @@ public class PipelineOrderTests
         }
     }
 
-    /// <summary>Reads pass the slow replica by or find copies that differ, requests for other coordinators wait, and rounds change the node.</summary>
+    /// <summary>
+    /// The slow link makes reads skip a replica or find replicas that differ, and delays forwarded requests. Each round
+    /// sends its pipeline to a random node.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -177,8 +185,8 @@ public class PipelineOrderTests
     }
 
     /// <summary>
-    /// The first write is outranked at one replica before the other acknowledges it: stamped again it must not go above the second one,
-    /// which was stamped meanwhile.
+    /// One replica reports the first write as superseded before the other acknowledges it. The retry must not get a
+    /// higher timestamp than the second write, which is already in flight.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -208,12 +216,17 @@ public class PipelineOrderTests
         cluster.Heal(2, 0);
         cluster.Run();
 
-        string[] either = secondOutranksToo ? ["$1 2"] : ["$1 2", "$5 ahead"]; // what was ahead is on one replica alone
+        // The value "ahead" is on only one replica, so a quorum read may miss it.
+        string[] either = secondOutranksToo ? ["$1 2"] : ["$1 2", "$5 ahead"];
         foreach (int node in (int[])[0, 1, 2])
             either.ShouldContain(cluster[node].CallPatiently("GET", "a"), $"node {node}");
     }
 
-    /// <summary>What outranks both came to one replica between them, and to another before both: so the first one learns of it last, when the second one was written above it.</summary>
+    /// <summary>
+    /// Another client's write supersedes both pipelined writes. It reaches one replica between the two, and another
+    /// replica before both. The first write therefore learns that it was superseded only after the second has been
+    /// retried.
+    /// </summary>
     [Fact]
     public void A_write_that_is_outranked_after_the_one_behind_it_does_not_undo_that()
     {
@@ -239,7 +252,11 @@ public class PipelineOrderTests
             cluster[node].CallPatiently("GET", "a").ShouldBe("$1 2", $"node {node}");
     }
 
-    /// <summary>One replica misses the first write. Another hears of it when it has the second, which has ended by then; a third node's write hides that one.</summary>
+    /// <summary>
+    /// One replica misses the first write. Another receives it only after the second write has completed, and so
+    /// reports it as superseded. By the time the coordinator learns that, another client has overwritten the second
+    /// write.
+    /// </summary>
     [Fact]
     public void A_write_that_the_one_behind_it_outranked_is_not_made_above_that()
     {
@@ -268,7 +285,7 @@ public class PipelineOrderTests
         LoopNode node = cluster[0];
         foreach (int other in (int[])[1, 2])
             cluster.Cut(other, 0);
-        // The write is under way, the plan waits for it, and what stands behind is not even read.
+        // The SET is in flight, RENAME waits for it, and the later commands are not even parsed.
         node.CallTogether("SET a 1", "RENAME a b", "ECHO behind", "NOSUCHCOMMAND").ShouldBe("");
         node.CommandsReceived.ShouldBe(2);
         foreach (int other in (int[])[1, 2])
@@ -283,7 +300,9 @@ public class PipelineOrderTests
         foreach (int nodes in (int[])[1, 3])
         {
             LoopNode node = new LoopCluster(nodes)[0];
-            node.CallTogether("SET a 1", "CLIENT REPLY OFF", "RENAME a b", "SET a 2", "DBSIZE", "FLUSHDB", "SET a 3", "COPY a c", "CLIENT REPLY ON", "MGET a b c", "DBSIZE")
+            node.CallTogether(
+                "SET a 1", "CLIENT REPLY OFF", "RENAME a b", "SET a 2", "DBSIZE", "FLUSHDB", "SET a 3", "COPY a c",
+                "CLIENT REPLY ON", "MGET a b c", "DBSIZE")
                 .ShouldBe("+OK +OK *3 $1 3 $-1 $1 3 :2", $"{nodes} nodes");
             node.CallTogether("CLIENT REPLY SKIP", "RENAME a d", "INCR d", "CLIENT REPLY SKIP", "FLUSHALL", "DBSIZE").ShouldBe(":4 :0", $"{nodes} nodes");
         }
@@ -348,7 +367,9 @@ public class PipelineOrderTests
         cluster[0].CallTogether("RENAME b a", "SET b 2", "MGET b a").ShouldBe("+OK +OK *2 $1 2 $1 1");
     }
 
-    /// <summary>A replica that is asked late, or asked again for its row, has the change behind the read by then.</summary>
+    /// <summary>
+    /// If the write did not wait, a replica that the read asks late, or asks a second time, would already have it.
+    /// </summary>
     [Theory]
     [InlineData("GET a", "SET a 2", "$1 1 +OK")]
     [InlineData("GET a", "DEL a", "$1 1 :1")]
@@ -370,7 +391,10 @@ public class PipelineOrderTests
         }
     }
 
-    /// <summary>The local copy and the other differ, so that the other is asked twice, and the change behind the read comes in between.</summary>
+    /// <summary>
+    /// The replicas' digests differ, so the read asks the remote replica a second time for its row. The later write
+    /// must not arrive between the two requests.
+    /// </summary>
     [Theory]
     [InlineData("SET a 2", "$1 1 +OK")]
     [InlineData("DEL a", "$1 1 :1")]
@@ -387,8 +411,9 @@ public class PipelineOrderTests
     }
 
     /// <summary>
-    /// The write is stamped below what another node wrote, which its coordinator has not heard of, and is done with a later one of another client: until that one
-    /// is stamped again, the others answer with what was there.
+    /// The write is superseded by an earlier one that its coordinator has missed, and shares the outcome of another
+    /// client's later write. Until that write is retried with a new timestamp, the other replicas still return the old
+    /// value.
     /// </summary>
     [Fact]
     public void A_read_sees_the_write_before_it_also_when_that_was_outranked()
@@ -414,7 +439,10 @@ public class PipelineOrderTests
         cluster[3].TakeOutput().ShouldBe("+OK");
     }
 
-    /// <summary>The coordinator that a node without a copy asks refuses the first request, and a moment later takes what is behind it.</summary>
+    /// <summary>
+    /// A node that is not a replica forwards two requests. The coordinator refuses the first because it is catching up,
+    /// but is in sync in time to accept the second.
+    /// </summary>
     [Theory]
     [InlineData("SET KEY 2", "GET KEY", "^\\+OK \\$1 2$", "2")]
     [InlineData("SET KEY 2", "SET KEY 3", "^-UNAVAILABLE .* \\+OK$", "3")]
@@ -425,9 +453,12 @@ public class PipelineOrderTests
         var cluster = new LoopCluster(4, order: PipelineOrder.Key);
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => !cluster[3].ReplicasOf(name).Contains((ushort)3));
         cluster[3].Call("SET", key, "1").ShouldBe("+OK");
-        int coordinator = Router.Coordinator(cluster[3].Node.View, first[0] == 'I' ? CommandKind.ReadModifyWrite : CommandKind.Read, cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
+        int coordinator = Router.Coordinator(
+            cluster[3].Node.View, first[0] == 'I' ? CommandKind.ReadModifyWrite : CommandKind.Read,
+            cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
         SetComplete(cluster, coordinator, key, false);
-        string[] sent = [cluster[3].Send(first.Replace("KEY", key, StringComparison.Ordinal).Split(' ')), cluster[3].Send(second.Replace("KEY", key, StringComparison.Ordinal).Split(' '))];
+        string[] sent = [cluster[3].Send(first.Replace("KEY", key, StringComparison.Ordinal).Split(' ')),
+            cluster[3].Send(second.Replace("KEY", key, StringComparison.Ordinal).Split(' '))];
         sent.ShouldBe(["", ""]);
         cluster.RunOnce();
         SetComplete(cluster, coordinator, key, true);
@@ -436,7 +467,10 @@ public class PipelineOrderTests
         cluster[3].Call("GET", key).ShouldBe($"$1 {left}");
     }
 
-    /// <summary>All that a connection sent on a key before it heard of a refusal is refused, and goes elsewhere in its order.</summary>
+    /// <summary>
+    /// The coordinator refuses every request for the key that was sent before the first refusal arrived. They must
+    /// reach another replica in their original order.
+    /// </summary>
     [Fact]
     public void Requests_that_were_all_refused_go_elsewhere_in_their_order()
     {
@@ -444,7 +478,9 @@ public class PipelineOrderTests
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => !cluster[3].ReplicasOf(name).Contains((ushort)3));
         int nearest = Router.Coordinator(cluster[3].Node.View, CommandKind.Write, cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
         SetComplete(cluster, nearest, key, false);
-        cluster[3].CallTogether($"SET {key} 1", $"GET {key}", $"SET {key} 2", $"SET {key} 3", $"GET {key}", $"INCR {key}", $"INCR {key}", $"GET {key}", $"DEL {key}", $"GET {key}")
+        cluster[3].CallTogether(
+            $"SET {key} 1", $"GET {key}", $"SET {key} 2", $"SET {key} 3", $"GET {key}",
+            $"INCR {key}", $"INCR {key}", $"GET {key}", $"DEL {key}", $"GET {key}")
             .ShouldBe("+OK $1 1 +OK +OK $1 3 :4 :5 $1 5 :1 $-1");
     }
 

@@ -5,6 +5,10 @@ using Torc.Node.Clients.Sessions;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
+/// <summary>
+/// Tests backpressure on pipelines. A node has a budget of commands in flight, and each pipelining connection gets a
+/// share of it as its window.
+/// </summary>
 public sealed class PipelineWindowTests
 {
     private const int Budget = 120;

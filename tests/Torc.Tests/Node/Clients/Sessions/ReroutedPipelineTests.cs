@@ -83,7 +83,10 @@ public sealed class ReroutedPipelineTests
         return (cluster, node);
     }
 
-    /// <summary>The first command's disk read fails, and later reads succeed. No message is delivered.</summary>
+    /// <summary>
+    /// Sends the commands and fails the first one's disk read. Later reads succeed, and no message is delivered between
+    /// nodes.
+    /// </summary>
     private static void SendAndFailRead(LoopNode node, params string[] commands)
     {
         Queue<(int Shard, ColdRead Read)> held = node.HeldReads = new();

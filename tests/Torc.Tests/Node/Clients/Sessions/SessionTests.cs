@@ -20,7 +20,8 @@ public class SessionTests
     [Fact]
     public void Commands_are_the_same_in_whatever_pieces_they_come()
     {
-        byte[] input = Encoding.ASCII.GetBytes("*2\r\n$4\r\nECHO\r\n$3\r\none\r\nECHO two\r\n*1\r\n$4\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$12\r\nthis is four\r\nPIN");
+        byte[] input = Encoding.ASCII.GetBytes(
+            "*2\r\n$4\r\nECHO\r\n$3\r\none\r\nECHO two\r\n*1\r\n$4\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$12\r\nthis is four\r\nPIN");
         string whole = Answers(new ReadOnlySequence<byte>(input));
         whole.ShouldBe("$3\r\none\r\n$3\r\ntwo\r\n+PONG\r\n$12\r\nthis is four\r\n");
         Answers(Pieces.EachByte(input)).ShouldBe(whole);
@@ -36,13 +37,17 @@ public class SessionTests
         answers.Split("PONG").Length.ShouldBe(2);
     }
 
-    /// <summary>As Redis while it loads: what asks whether the node works learns that it does not yet.</summary>
+    /// <summary>
+    /// As in Redis while it loads, PING fails too, so that health checks see that the node is not ready.
+    /// </summary>
     [Fact]
     public void While_the_first_nodes_of_a_cluster_meet_a_ping_hears_LOADING_too_and_the_connection_stays()
     {
         var self = new NodeInfo(0, "n:1", "n", 1, 1, "dc", "rack", 1, 5);
         var settings = new FormationSettings(["n:1", "n:2", "n:3"], 16, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)]);
-        var node = new TorcNode(new NodeIdentity(self, 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(), CommandFamilies.CreateTable());
+        var node = new TorcNode(
+            new NodeIdentity(self, 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(),
+            CommandFamilies.CreateTable());
         Session session = node.OpenSession(7, "client", "here");
         Receive(session, "PING\r\nSET a 1\r\nGET a\r\nECHO here\r\n");
         string[] lines = Encoding.ASCII.GetString(session.Output.Written).Split("\r\n");
@@ -71,7 +76,10 @@ public class SessionTests
         session.Dispose();
     }
 
-    /// <summary>The plan's request is used again at once: by the next command, before that has been read.</summary>
+    /// <summary>
+    /// KEYS splits into several subrequests. When one fails, the command's Request object is immediately reused for the
+    /// next command, so late replies to the others must not affect it.
+    /// </summary>
     [Fact]
     public void Parts_of_a_plan_that_failed_early_may_be_answered_late()
     {
@@ -109,7 +117,9 @@ public class SessionTests
         session.Dispose();
     }
 
-    /// <summary>Reads of one key in one turn share a question, so that one answer makes all of them ready.</summary>
+    /// <summary>
+    /// Reads of one key that start together share one quorum read, so all their replies become ready at once.
+    /// </summary>
     [Fact]
     public void Replies_that_are_too_large_together_are_errors_from_the_limit_on()
     {
@@ -162,7 +172,10 @@ public class SessionTests
         cluster[0].CallTogether("XREADGROUP GROUP g c NOACK STREAMS s t > >").Split(value).Length.ShouldBe(3);
     }
 
-    /// <summary>With one copy a coordinator waits for nobody, but it may know a newer map, with more copies, than the node of the client.</summary>
+    /// <summary>
+    /// With one replica, a read needs no other node. In a cluster, however, the coordinator may have a newer map, with
+    /// more replicas, than the client's node.
+    /// </summary>
     [Theory]
     [InlineData(1, 2)]
     [InlineData(2, 1)]
@@ -173,7 +186,10 @@ public class SessionTests
         TakeDispatched(session).Count.ShouldBe(dispatched);
     }
 
-    /// <summary>The client never pauses, so some replies are always waiting, and the shared buffer overflows.</summary>
+    /// <summary>
+    /// The client never pauses, so some out-of-order replies are always waiting, and the buffer that they share
+    /// overflows.
+    /// </summary>
     [Theory]
     [InlineData(1, 20)]
     [InlineData(2, 3_000)]

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Clients of three nodes wait for one key.</summary>
+/// <summary>Tests blocking commands, with clients on three nodes that wait for the same keys.</summary>
 public sealed class BlockingTests
 {
     private readonly LoopCluster _cluster = new(3);
@@ -18,7 +18,10 @@ public sealed class BlockingTests
         _cluster[0].Call("LRANGE", "q", "0", "-1").ShouldBe("*1 $1 b");
     }
 
-    /// <summary>Two keys get something at once: nobody is sent to the second one while the first has something.</summary>
+    /// <summary>
+    /// One transaction pushes to both keys. No client may be served from the second key while the first still has
+    /// elements.
+    /// </summary>
     [Fact]
     public void What_is_left_of_a_key_goes_to_who_waits_next()
     {
@@ -35,7 +38,9 @@ public sealed class BlockingTests
         _cluster[0].Call("LRANGE", "{t}b", "0", "-1").ShouldBe("*2 $1 4 $1 5");
     }
 
-    /// <summary>It is asked for again every now and then, and keeps its place.</summary>
+    /// <summary>
+    /// A blocked client's wait is renewed periodically, which must not move it to the back of the queue.
+    /// </summary>
     [Fact]
     public void A_long_wait_keeps_its_place()
     {
@@ -61,7 +66,7 @@ public sealed class BlockingTests
         _cluster[0].Call("LPOP", "q").ShouldBe("$1 a");
     }
 
-    /// <summary>Others wait on: what they wait for may come into a new key.</summary>
+    /// <summary>XREAD stays blocked, because a new stream with that name can still serve it.</summary>
     [Fact]
     public void Who_reads_for_a_group_is_told_when_its_stream_is_gone()
     {
@@ -98,7 +103,7 @@ public sealed class BlockingTests
         _cluster[client].TakeOutput().ShouldEndWith("a");
     }
 
-    /// <summary>As in Redis: what comes within a transaction is looked at when that has ended.</summary>
+    /// <summary>As in Redis, blocked clients are served only after the transaction has finished.</summary>
     [Fact]
     public void An_element_that_came_and_went_in_one_unit_was_never_there()
     {
@@ -112,7 +117,7 @@ public sealed class BlockingTests
         _cluster[1].TakeOutput().ShouldEndWith("b");
     }
 
-    /// <summary>Two that move elements in a circle wake each other.</summary>
+    /// <summary>The first BLMOVE pushes to the key on which the second is blocked.</summary>
     [Fact]
     public void Elements_may_go_round()
     {

@@ -2,7 +2,10 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Transactions that fail after a part of them has taken effect.</summary>
+/// <summary>
+/// Some commands, such as FLUSHDB and TS.MGET, split a transaction into parts that commit separately. These tests cover
+/// failures after an earlier part has taken effect.
+/// </summary>
 public sealed class FailedPartTests
 {
     private const string Query = "TS.MGET FILTER room=hall";

@@ -4,7 +4,10 @@ using Torc.Tests.Commands;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Pipelined scripts and multi-key commands, which are admitted some time before they start.</summary>
+/// <summary>
+/// Pipelined scripts and multi-key commands can be queued for some time before they start. Pauses and ACL changes
+/// during that time must still apply to them.
+/// </summary>
 public sealed class GatheredCommandTests
 {
     private readonly ScriptedHost _host = new(password: null);
@@ -17,7 +20,7 @@ public sealed class GatheredCommandTests
     [InlineData("EVAL_RO return(7) 1 a", "+OK :7", "+OK")]
     public void A_pause_delays_the_writes_that_have_not_started(string first, string during, string after)
     {
-        _cluster[0].Session.PipelineOrder = PipelineOrder.Key; // so that the others wait for the SET
+        _cluster[0].Session.PipelineOrder = PipelineOrder.Key; // so that the later commands wait for the SET
         Send("SET x 1", first, "MSET a 1 b 1");
         _cluster[0].Node.Pause.Begin(_cluster.Now.MonotonicMicros + 500_000, isOfAll: false);
 
