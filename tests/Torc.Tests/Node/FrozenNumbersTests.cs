@@ -18,9 +18,12 @@ public class FrozenNumbersTests
         Enum.GetValues<PeerMessageKind>().Select(kind => $"{(byte)kind} {kind}").ShouldBe(
         [
             "1 Heartbeat", "2 HeartbeatEcho", "3 Greeting", "4 GossipRound", "5 GossipAnswer", "6 Probe",
-            "7 ProbeAnswer", "8 ProbeRequest", "9 NewerMap", "10 Consensus", "11 JoinRequest", "12 JoinAnswer", "13 Map", "14 MapQuestion", "15 Load", "16 Write",
+            "7 ProbeAnswer", "8 ProbeRequest", "9 NewerMap", "10 Consensus", "11 JoinRequest", "12 JoinAnswer",
+            "13 Map", "14 MapQuestion", "15 Load", "16 Write",
             "17 WriteReply", "18 Read", "19 ReadReply", "20 Scan",
-            "21 ScanReply", "22 Forward", "23 ForwardReply", "24 List", "25 ListReply", "26 Hint", "27 HintReply", "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 NamedForward", "33 Edit", "34 ChangeSet", "35 RowWanted",
+            "21 ScanReply", "22 Forward", "23 ForwardReply", "24 List", "25 ListReply", "26 Hint", "27 HintReply",
+            "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 NamedForward", "33 Edit", "34 ChangeSet",
+            "35 RowWanted",
             "36 Proposal", "37 ProposalRefusal", "38 Ping", "39 Pong",
             "40 TreeRoots", "41 TreeRootsReply", "42 TreeNodes", "43 TreeNodesReply", "44 Floor", "45 FloorReply",
             "46 EditProposal", "47 ProposalChain", "48 Interest", "49 InterestHeard", "50 Publication",
@@ -32,7 +35,7 @@ public class FrozenNumbersTests
             "96 CausalTime", "97 BackgroundReply", "98 OutboxReport",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
-        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "what came with a level stays at it");
+        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "levels are never renumbered");
         PeerFrame.HeaderBytes.ShouldBe(8);
         PeerFrame.MessageHeaderBytes.ShouldBe(15);
     }
@@ -40,7 +43,8 @@ public class FrozenNumbersTests
     [Fact]
     public void Answers()
     {
-        Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole", "5 Overlooked"]);
+        Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}")
+            .ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole", "5 Overlooked"]);
         Enum.GetValues<WatermarkStep>().Select(step => $"{(byte)step} {step}").ShouldBe(["1 Close", "2 Hold", "3 Raise"]);
         Enum.GetValues<WatermarkAnswer>().Select(answer => $"{(byte)answer} {answer}").ShouldBe(["1 Done", "2 NotYet", "3 Refused"]);
         Enum.GetValues<ReadStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Answered", "1 Damaged", "2 Refused", "3 Preempted", "4 Made"]);
@@ -59,8 +63,11 @@ public class FrozenNumbersTests
     public void Jobs()
     {
         ((int)CommandKind.ShardTask).ShouldBe(12);
-        Enum.GetValues<TaskPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(["1 Compute", "2 ComputeAndMark", "3 Mark", "4 Roots", "5 List", "6 Mend", "7 Confirm", "8 Cancel", "9 Pause", "10 HotKeys",
-            "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts"]);
+        Enum.GetValues<TaskPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(
+        [
+            "1 Compute", "2 ComputeAndMark", "3 Mark", "4 Roots", "5 List", "6 Mend", "7 Confirm", "8 Cancel",
+            "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts"
+        ]);
         Enum.GetValues<GatherStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
     }
 

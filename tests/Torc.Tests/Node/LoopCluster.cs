@@ -13,8 +13,10 @@ using Torc.Storage;
 namespace Torc.Tests.Node;
 
 /// <summary>
-/// Nodes in one thread whose frames are carried by hand: a frame waits in its link until <see cref="Run"/> carries it, and a link that
-/// is <see cref="Cut"/> keeps its frames. Storage is in memory unless options for disks are given; the wall clock is a number.
+/// A single-threaded cluster in which the test controls time and message delivery. A frame (a batch of peer messages)
+/// waits in its link until <see cref="Run"/> or a similar method delivers it, and a link that is <see cref="Cut"/>
+/// keeps its frames. Storage is in memory unless the options ask for disks.
+/// A node's birth is the ID of its data directory, and changes when the node is wiped.
 /// </summary>
 internal sealed class LoopCluster
 {
@@ -29,23 +31,24 @@ internal sealed class LoopCluster
     private readonly List<(long DueMicros, Queue<byte[]> Link, byte[] Frames)> _betweenSites = [];
     private long _micros = 1_000_000;
 
-    /// <param name="nodes">How many.</param>
-    /// <param name="partitions">Of the cluster.</param>
-    /// <param name="shards">Of each node.</param>
-    /// <param name="commands">The real ones by default.</param>
-    /// <param name="surroundings">What <c>INFO</c> and the like see.</param>
-    /// <param name="dataCentres">Node i is in data centre i mod this; <paramref name="copies"/> replicas in each.</param>
-    /// <param name="sloppy">Whether hints count.</param>
-    /// <param name="options">The defaults by default.</param>
-    /// <param name="levelMax">The cluster's level.</param>
-    /// <param name="storage">Of each shard, on a simulated disk of its own; in memory by default.</param>
-    /// <param name="host">Of all nodes, as clients are told it.</param>
-    /// <param name="copies">Of each key, in each data centre.</param>
+    /// <param name="nodes">The number of nodes.</param>
+    /// <param name="partitions">The number of partitions, or null to leave the setting out.</param>
+    /// <param name="shards">The number of shards on each node.</param>
+    /// <param name="commands">The command table. Defaults to the production commands.</param>
+    /// <param name="surroundings">The host services that commands such as <c>INFO</c> use.</param>
+    /// <param name="dataCentres">The number of data centers. Nodes are assigned to them round-robin.</param>
+    /// <param name="sloppy">Whether hints count toward write quorums.</param>
+    /// <param name="options">The options of every node, or null for the defaults.</param>
+    /// <param name="levelMax">The cluster level (feature version).</param>
+    /// <param name="storage">The storage options of each shard, which has its own simulated disk.</param>
+    /// <param name="host">The host name that all nodes advertise to clients.</param>
+    /// <param name="copies">The number of replicas of each key in each data center.</param>
     /// <param name="order">The pipeline order of all databases.</param>
     /// <param name="factor">Overrides <paramref name="copies"/>.</param>
     public LoopCluster(
-        int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null, int dataCentres = 1,
-        bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest, StorageOptions? storage = null, string host = "127.0.0.1", int copies = 3,
+        int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null,
+        int dataCentres = 1, bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest,
+        StorageOptions? storage = null, string host = "127.0.0.1", int copies = 3,
         PipelineOrder order = PipelineOrder.Bulk, ReplicationFactor? factor = null)
     {
         _factor = factor;
@@ -77,10 +80,13 @@ internal sealed class LoopCluster
             node.Node.View.IsFormed.ShouldBeTrue();
     }
 
-    /// <summary>From all nodes to all others.</summary>
+    /// <summary>The total number of bytes sent between nodes.</summary>
     public long BytesSent { get; private set; }
 
-    /// <summary>Options for tests that stage the messages of an update at the key's usual coordinator.</summary>
+    /// <summary>
+    /// Options that disable one-round updates, so that every read-modify-write runs two-round Paxos at the key's usual
+    /// coordinator.
+    /// </summary>
     public static NodeOptions TwoRounds { get; } = new() { OneRoundBytesMax = 0 };
 
     public string Host { get; }
@@ -88,16 +94,16 @@ internal sealed class LoopCluster
     public CommandTable Commands { get; }
     public INodeHost Surroundings { get; }
     public int Partitions => _nodes[0].Node.PartitionCount;
-    /// <summary>For the nodes that start from now on. Null leaves the setting out.</summary>
+    /// <summary>The partition count for nodes that start from now on. Null leaves the setting out.</summary>
     public int? PartitionsSetting { get; set; }
-    /// <summary>Of nodes that start from now on.</summary>
+    /// <summary>The number of shards for nodes that start from now on.</summary>
     public int ShardCount { get; set; }
     public int DataCentres { get; }
     public bool Sloppy { get; }
     public NodeOptions Options { get; }
     public byte LevelMax { get; }
     public StorageOptions Storage { get; }
-    /// <summary>Bytes of frames that nodes sent to nodes of other data centres.</summary>
+    /// <summary>The number of bytes sent between data centers.</summary>
     public long BytesAcross { get; private set; }
 
     /// <summary>If set, frames between sites reach their links only as <see cref="Elapse"/> lets time pass.</summary>
@@ -109,7 +115,9 @@ internal sealed class LoopCluster
 
     public List<NodeEvent> Events { get; } = [];
 
-    /// <summary>The process of that node is stopped: it has no ticks, and what is sent to it waits. -1: none is.</summary>
+    /// <summary>
+    /// The index of the node whose process is paused, or -1. A paused node gets no ticks, and frames for it wait.
+    /// </summary>
     public int Paused { get; set; } = -1;
 
     public LoopNode this[int index] => _nodes[index];
@@ -123,20 +131,20 @@ internal sealed class LoopCluster
             })])
     { LevelMax = LevelMax };
 
-    /// <summary>What a node is told that joins the cluster.</summary>
+    /// <summary>Returns the startup settings of a node that joins the cluster through a seed.</summary>
     public FormationSettings SettingsOfJoiner(int partitions) =>
         new([], partitions == 0 ? PartitionsSetting : partitions, Copies, []) { Seeds = [_addresses[0]] };
 
     public string AddressOf(int node) => _moved.GetValueOrDefault(node) ?? (node < _addresses.Count ? _addresses[node] : $"127.0.0.1:{7001 + node}");
 
-    /// <summary>Starts one more node, without id and map; gives its index.</summary>
+    /// <summary>Starts another node, which has no ID or cluster map yet, and returns its index.</summary>
     public int AddJoiner(ulong birth, int partitions = 0)
     {
         _nodes.Add(new LoopNode(this, _nodes.Count, birth, map: null, partitions));
         return _nodes.Count - 1;
     }
 
-    /// <summary>A node that a member takes for none, or for one that was removed, links with it.</summary>
+    /// <summary>Links a member with a guest, which is a node that has not joined yet or has been removed.</summary>
     public void LinkGuest(int guest, int member)
     {
         _guests.Add((member, guest));
@@ -144,7 +152,7 @@ internal sealed class LoopCluster
         LinkUp(member, guest);
     }
 
-    /// <summary>A node ended one of its links.</summary>
+    /// <summary>Closes a link of a node in both directions.</summary>
     public void EndLink(int at, ushort number)
     {
         int other = IndexAt(at, number);
@@ -169,12 +177,12 @@ internal sealed class LoopCluster
     /// <summary>Frames from one node to another stay in the link until <see cref="Heal"/>.</summary>
     public void Cut(int from, int to) => _cut.Add((from, to));
 
-    /// <summary>What is on a link is lost.</summary>
+    /// <summary>Drops the frames that are waiting in a link.</summary>
     public void Lose(int from, int to) => _links[(from, to)].Clear();
 
     public void Heal(int from, int to) => _cut.Remove((from, to));
 
-    /// <summary>A node vanishes: its links break and what is on them is lost.</summary>
+    /// <summary>Breaks all links of a node, and drops the frames in them. The node keeps its memory.</summary>
     public void Kill(int node)
     {
         foreach (LoopNode other in _nodes)
@@ -188,7 +196,7 @@ internal sealed class LoopCluster
         }
     }
 
-    /// <summary>The links of a killed node come back; it kept its memory.</summary>
+    /// <summary>Restores the links of a killed node.</summary>
     public void RestartLinks(int node)
     {
         for (int other = 0; other < _nodes.Count; other++)
@@ -200,7 +208,9 @@ internal sealed class LoopCluster
         }
     }
 
-    /// <summary>A node starts over with an empty store; with its old birth when only its log was lost, with another when all was.</summary>
+    /// <summary>
+    /// Restarts a node with an empty store. A wiped node also loses its cluster map, and gets a new birth.
+    /// </summary>
     public void RestartEmpty(int node, bool wiped, ushort starts = 1)
     {
         ClusterMap? map = wiped ? null : _nodes[node].Node.View.Map;
@@ -208,12 +218,15 @@ internal sealed class LoopCluster
         RestartLinks(node);
     }
 
-    /// <summary>A node without links starts with what a crash has left on its disks.</summary>
+    /// <summary>Restarts a node on the given disks, such as crash images, without linking it.</summary>
     public void StartOn(int node, params CrashableDisk[] disks) => _nodes[node] = new LoopNode(
         this, node, birth: (ulong)(100 + node), _nodes[node].Node.View.Map, disks: disks,
         starts: (ushort)(_nodes[node].Starts + 1));
 
-    /// <summary>A node that was killed starts with its first birth at some address, with the map that it had or an older one; without links.</summary>
+    /// <summary>
+    /// Restarts a killed node at the given address, without linking it. The node has its original birth, and the given
+    /// map or else its last one.
+    /// </summary>
     public void StartAt(int node, string address, ClusterMap? map = null)
     {
         _moved[node] = address;
@@ -232,14 +245,14 @@ internal sealed class LoopCluster
             link.Enqueue(frames.ToArray());
     }
 
-    /// <summary>Carries frames until nothing moves any more.</summary>
+    /// <summary>Delivers frames until no more can be delivered.</summary>
     public void Run()
     {
         for (int rounds = 0; RunOnce(); rounds++)
-            rounds.ShouldBeLessThan(100_000, "frames without end");
+            rounds.ShouldBeLessThan(100_000, "the nodes never stop sending frames");
     }
 
-    /// <summary>Carries the first frame of each link; false when there is none.</summary>
+    /// <summary>Delivers the first frame of each link. Returns false if no frame was delivered.</summary>
     public bool RunOnce()
     {
         bool moved = false;
@@ -248,7 +261,9 @@ internal sealed class LoopCluster
         return moved;
     }
 
-    /// <summary>Carries the frames that are on the links now, but none that they cause: half a round trip.</summary>
+    /// <summary>
+    /// Delivers the frames that are in the links now, but not their replies. This is half a round trip.
+    /// </summary>
     public void Hop()
     {
         foreach (((int from, int to), int count) in _links.Select(link => (link.Key, link.Value.Count)).ToArray())
@@ -258,7 +273,7 @@ internal sealed class LoopCluster
         }
     }
 
-    /// <summary>Carries the first frame of one link; false when there is none.</summary>
+    /// <summary>Delivers the first frame of one link. Returns false if the link is empty or blocked.</summary>
     public bool Carry(int from, int to)
     {
         if (to == Paused || _cut.Contains((from, to)) || !_links.TryGetValue((from, to), out Queue<byte[]>? link) || !link.TryDequeue(out byte[]? frames))
@@ -267,7 +282,7 @@ internal sealed class LoopCluster
         return true;
     }
 
-    /// <summary>Time passes in ticks; frames are carried after each.</summary>
+    /// <summary>Advances time in ticks of 20 ms, and delivers all frames after each tick.</summary>
     public void Elapse(int milliseconds)
     {
         for (int elapsed = 0; elapsed < milliseconds; elapsed += 20)
@@ -298,7 +313,9 @@ internal sealed class LoopCluster
             node.Tick();
     }
 
-    /// <summary>One direction of a link comes back after <see cref="Kill"/>; none to itself.</summary>
+    /// <summary>
+    /// Restores one direction of a link after <see cref="Kill"/>. Does nothing if both ends are the same node.
+    /// </summary>
     public void Link(int from, int to)
     {
         if (from != to)

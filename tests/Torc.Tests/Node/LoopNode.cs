@@ -19,7 +19,11 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Node;
 
-/// <summary>One node of a <see cref="LoopCluster"/> with one client connection.</summary>
+/// <summary>
+/// One node of a <see cref="LoopCluster"/>, with one main client connection. This class stands in for the server: it
+/// gives a shard, the broker or the control plane a turn (one batch of inputs), and then performs the effects that the
+/// turn wrote to the outbox.
+/// </summary>
 internal sealed class LoopNode
 {
     private readonly DroppedStores _stores = new();
@@ -41,14 +45,19 @@ internal sealed class LoopNode
         _cluster = cluster;
         Index = index;
         Starts = starts;
-        var info = new NodeInfo(joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host, 6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}", "", 1, birth);
+        var info = new NodeInfo(
+            joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host,
+            6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}",
+            "", 1, birth);
         var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount)
         {
             ClusterPort = 16379 + index,
             Sentinel = new(26379 + index, cluster.WallMs),
         };
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
-        Node = new TorcNode(identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings, cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);
+        Node = new TorcNode(
+            identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings,
+            cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);
         Node.ShardLocks = new SimulatedShardLocks(new SeededRandom(0), busyOneIn: 0);
         for (int shard = 0; shard < cluster.ShardCount; shard++)
         {
@@ -69,7 +78,7 @@ internal sealed class LoopNode
     /// <summary>The number of this run of the node, which keeps its IDs apart from those of earlier runs.</summary>
     public ushort Starts { get; }
 
-    /// <summary>How far its wall clock is ahead of the others'.</summary>
+    /// <summary>How far this node's wall clock is ahead of the cluster's.</summary>
     public long ClockErrorMs { get; set; }
 
     private Instant Now => _cluster.Now with { WallMs = _cluster.WallMs + ClockErrorMs };
@@ -81,10 +90,12 @@ internal sealed class LoopNode
     /// <summary>Sees the frames that this node sends, and decides what its shards receive.</summary>
     public FrameTampering? Interceptor { get; set; }
 
-    /// <summary>Of the shards, when storage is not in memory.</summary>
+    /// <summary>The simulated disk of each shard. Unused when storage is in memory.</summary>
     public IReadOnlyList<CrashableDisk> Disks { get; }
 
-    /// <summary>Sends a command and gives what came back at once; "" while it waits.</summary>
+    /// <summary>
+    /// Sends a command without delivering frames. Returns the reply, or "" if the command has to wait.
+    /// </summary>
     public string Send(params string[] command)
     {
         using var bytes = new ByteWriter();
@@ -93,7 +104,9 @@ internal sealed class LoopNode
         return TakeOutput();
     }
 
-    /// <summary>Sends commands, each as words, in one pipeline, and carries frames until nothing moves.</summary>
+    /// <summary>
+    /// Pipelines commands whose arguments are separated by spaces, delivers all frames, and returns the replies.
+    /// </summary>
     public string CallTogether(params string[] commands)
     {
         SendTogether(commands);
@@ -101,7 +114,7 @@ internal sealed class LoopNode
         return TakeOutput();
     }
 
-    /// <summary>Sends such a pipeline, without carrying frames or taking replies.</summary>
+    /// <summary>Pipelines commands, without delivering frames or taking replies.</summary>
     public void SendTogether(params string[] commands)
     {
         using var bytes = new ByteWriter();
@@ -110,7 +123,7 @@ internal sealed class LoopNode
         Receive(bytes.Written);
     }
 
-    /// <summary>Bytes from the client. What the session does not take now waits, as it would in the socket.</summary>
+    /// <summary>Receives bytes from the main client. Unconsumed bytes wait, as they would in a socket.</summary>
     public void Receive(ReadOnlySpan<byte> bytes)
     {
         byte[] waiting = [.. _input.ToArray(), .. bytes];
@@ -118,7 +131,9 @@ internal sealed class LoopNode
         Dispatch();
     }
 
-    /// <summary>Bytes from a second client, whose session must take them all. Its replies are not read.</summary>
+    /// <summary>
+    /// Receives bytes from a second client, whose session must consume them all. Its replies are not read.
+    /// </summary>
     public void ReceiveFromOther(ReadOnlySpan<byte> bytes) => ReceiveFrom(_other ??= Connect(), bytes);
 
     /// <summary>Opens the session of one more client.</summary>
@@ -128,7 +143,7 @@ internal sealed class LoopNode
         return _others[^1];
     }
 
-    /// <summary>Bytes for a session from <see cref="Connect"/>, which must take them all.</summary>
+    /// <summary>Receives bytes for a session from <see cref="Connect"/>, which must consume them all.</summary>
     public void ReceiveFrom(Session other, ReadOnlySpan<byte> bytes)
     {
         var input = new ReadOnlySequence<byte>(bytes.ToArray());
@@ -137,9 +152,11 @@ internal sealed class LoopNode
         Dispatch();
     }
 
-    /// <summary>The client is gone: its session ends, and late replies for it are dropped. Another connects.</summary>
-    /// <param name="isOfCluster">To the port for cluster clients.</param>
-    /// <param name="localAddress">At this address.</param>
+    /// <summary>
+    /// Closes the main client's session and opens a new one. Late replies for the old session are dropped.
+    /// </summary>
+    /// <param name="isOfCluster">Whether to connect to the port for Redis Cluster clients.</param>
+    /// <param name="localAddress">The server address that the client connects to.</param>
     public void Reconnect(bool isOfCluster = false, string localAddress = "127.0.0.1:2")
     {
         _input = ReadOnlySequence<byte>.Empty;
@@ -162,7 +179,7 @@ internal sealed class LoopNode
     /// <summary>How many messages for subscribers other nodes sent to this one.</summary>
     public int PublicationsReceived { get; private set; }
 
-    /// <summary>Sends a command and carries frames until it is answered.</summary>
+    /// <summary>Sends a command, and delivers all frames unless it is answered at once. No time passes.</summary>
     public string Call(params string[] command)
     {
         string reply = Send(command);
@@ -172,7 +189,10 @@ internal sealed class LoopNode
         return TakeOutput();
     }
 
-    /// <summary>As <see cref="Call"/>, and gives the node time to pass a replica that does not answer.</summary>
+    /// <summary>
+    /// Like <see cref="Call"/>, but lets 300 ms pass if there is no reply yet, so that the node can skip an
+    /// unresponsive replica.
+    /// </summary>
     public string CallPatiently(params string[] command)
     {
         string reply = Call(command);
@@ -182,7 +202,7 @@ internal sealed class LoopNode
         return TakeOutput();
     }
 
-    /// <summary>Sends a command and gives the bytes of its reply, carrying frames until it is there.</summary>
+    /// <summary>Sends a command, delivers all frames, and returns the raw reply.</summary>
     public byte[] CallForBytes(params byte[][] command)
     {
         using var bytes = new ByteWriter();
@@ -194,26 +214,26 @@ internal sealed class LoopNode
         return TakeOutputBytes();
     }
 
-    /// <summary>Of its client.</summary>
+    /// <summary>The main client's session.</summary>
     public Session Session => _session;
 
-    /// <summary>Commands that the session took.</summary>
+    /// <summary>The number of commands that the main session has parsed.</summary>
     public long CommandsReceived => _session.CommandsReceived;
 
-    /// <summary>All that its client sent is answered.</summary>
+    /// <summary>Whether all commands of the main client have been answered.</summary>
     public bool IsAtRest => _session.Outstanding == 0 && _input.IsEmpty;
 
-    /// <summary>The connection was told to close after its last reply.</summary>
+    /// <summary>Whether the connection will close after its last reply.</summary>
     public bool IsClosing => _session.CloseAfterOutput;
 
-    /// <summary>The log offset that the newest reply to this node's client had to wait for; 0 when for nothing.</summary>
+    /// <summary>The log offset that the latest reply had to wait for, or 0 if it did not wait.</summary>
     public long LastReplyBarrier { get; private set; }
 
     public int ShardOf(string key) => Node.ShardOf(PartitionOf(key));
 
     public ushort[] ReplicasOf(string key) => Node.View.Map!.ReplicasOf(PartitionOf(key)).ToArray();
 
-    /// <summary>Keys that this node's store counts as live.</summary>
+    /// <summary>Returns the number of live keys of database 0 in this node's stores.</summary>
     public long LiveRecords()
     {
         long live = 0;
@@ -222,7 +242,7 @@ internal sealed class LoopNode
         return live;
     }
 
-    /// <summary>Bytes of hints that this node keeps for another.</summary>
+    /// <summary>Returns the size of the hints that this node stores for another node.</summary>
     public long HintBytesFor(int target) => Node.Shards.Sum(shard => shard.HintBytes.GetValueOrDefault((ushort)target));
 
     public string TakeOutput() =>
@@ -467,7 +487,10 @@ internal sealed class LoopNode
         }
     }
 
-    /// <summary>Runs the effects of a turn of the control plane, or of a shard, which then gets what it wants to read from its disk.</summary>
+    /// <summary>
+    /// Performs the effects that a turn wrote to the outbox: frames, replies, notifications and, for a shard, disk
+    /// reads.
+    /// </summary>
     private void Perform(Shard? shard = null)
     {
         ColdRead[] reads = [.. _outbox.ColdReads];
@@ -524,7 +547,7 @@ internal sealed class LoopNode
     /// <summary>If set, replies that report a transaction as logged wait here until a test invokes them.</summary>
     public Queue<Action>? HeldLogReplies { get; set; }
 
-    /// <summary>Returns the other replies.</summary>
+    /// <summary>Queues the replies that report a transaction as logged, and returns the other replies.</summary>
     private SessionReply[] HoldLogReplies(SessionReply[] replies, byte[] bytes)
     {
         static bool IsOfLog(SessionReply reply) => reply.Request.Spec?.Name == LockCommands.Logged;
@@ -539,7 +562,9 @@ internal sealed class LoopNode
         return Array.FindAll(replies, static reply => !IsOfLog(reply));
     }
 
-    /// <summary>Not null: reads from disk, and other work outside of turns, wait here until a test runs them with <see cref="Read"/>.</summary>
+    /// <summary>
+    /// If set, disk reads and other background work wait here until a test runs them with <see cref="Read"/>.
+    /// </summary>
     public Queue<(int Shard, ColdRead Read)>? HeldReads { get; set; }
 
     public void Read(int shard, ColdRead read)

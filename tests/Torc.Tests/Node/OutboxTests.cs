@@ -3,6 +3,10 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Tests.Node;
 
+/// <summary>
+/// Tests the outbox, which collects a shard's outgoing messages for the host. Gated messages wait for a log sync, and
+/// immediate messages do not.
+/// </summary>
 public sealed class OutboxTests
 {
     /// <summary>The host sends a node's frames once for each time that the node is listed.</summary>

@@ -4,12 +4,12 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node;
 
-/// <summary>A process that nothing happens in.</summary>
+/// <summary>A stub of the server process, which returns fixed values and records requested cluster changes.</summary>
 internal sealed class TestHost : INodeHost
 {
     private long _nanos;
 
-    /// <summary>What <see cref="ClockNanos"/> goes on by whenever it is read.</summary>
+    /// <summary>How far <see cref="ClockNanos"/> advances each time that it is read.</summary>
     public long NanosPerReading { get; init; }
 
     public long ClockNanos => _nanos += NanosPerReading;
@@ -38,7 +38,7 @@ internal sealed class TestHost : INodeHost
 
     public bool Kill(long clientId) => false;
 
-    /// <summary>What commands asked for; a request's number is its place here, from 1.</summary>
+    /// <summary>The cluster changes that commands have requested. A request's ID is its index here plus one.</summary>
     public List<OperatorRequest> ChangesAsked { get; } = [];
 
     public long LastChangeRequested => ChangesAsked.Count;

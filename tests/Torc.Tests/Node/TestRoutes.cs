@@ -8,7 +8,10 @@ namespace Torc.Tests.Node;
 
 internal static class TestRoutes
 {
-    /// <summary>Gives keys of database 0 a route to the partition of <paramref name="home"/>, on every node.</summary>
+    /// <summary>
+    /// On every node, routes the transactions on the given keys of database 0 to the partition of the key
+    /// <paramref name="home"/>, as contention would.
+    /// </summary>
     public static void RouteTo(this LoopCluster cluster, string home, bool isBusy, params string[] keys)
     {
         var since = new Version((ulong)cluster.WallMs << Version.CounterBits, 0);

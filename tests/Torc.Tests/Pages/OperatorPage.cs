@@ -2,16 +2,18 @@ using System.Text.RegularExpressions;
 
 namespace Torc.Tests.Pages;
 
-/// <summary>Something that a page shows as a program's own words.</summary>
-/// <param name="Section">The anchor of the heading above it.</param>
-/// <param name="Command">What stands behind <c>$ </c>; empty for lines of a log.</param>
+/// <summary>A sample of program output in a documentation page.</summary>
+/// <param name="Section">The anchor of the heading above the sample.</param>
+/// <param name="Command">The command after the <c>$ </c> prompt, or empty for log output.</param>
 /// <param name="Start">The index of the first line of the output.</param>
-/// <param name="End">The index of the line behind it.</param>
+/// <param name="End">The index of the first line after the output.</param>
 internal sealed record Shown(string Section, string Command, int Start, int End);
 
 /// <summary>
-/// A page of <c>docs/operations</c>. A block marked <c>console</c> has commands behind <c>$ </c>, each with its output; one marked <c>log</c> has a line of a log.
-/// System tests take both from real nodes (<c>PageTerminal</c>), and name a place as <c>page.md</c> or <c>page.md#section</c>.
+/// A parsed page of <c>docs/operations</c>. A code block marked <c>console</c> has commands after a <c>$ </c> prompt,
+/// each followed by its output. A block marked <c>log</c> has log output.
+/// System tests capture both from real nodes (<c>PageTerminal</c>), and give a sample's location as <c>page.md</c> or
+/// <c>page.md#section</c>.
 /// </summary>
 internal sealed class OperatorPage
 {
@@ -41,10 +43,16 @@ internal sealed class OperatorPage
 
     internal IReadOnlyList<Shown> AllShown => _shown;
 
-    /// <summary>Indexes of lines that may be output and that no test can take: a block of no kind, a prompt outside <c>console</c>, output before the first prompt.</summary>
+    /// <summary>
+    /// The indexes of lines that look like output but that no test can check: a block without a language, a prompt
+    /// outside a <c>console</c> block, or a block with output before its first prompt.
+    /// </summary>
     internal IReadOnlyList<int> Unmarked => _unmarked;
 
-    /// <summary>The command at this place that is <paramref name="beginning"/>, or else the only one that begins so. Empty: the log there.</summary>
+    /// <summary>
+    /// Finds the sample at a location whose command equals <paramref name="beginning"/>, or else the only one that
+    /// starts with it. An empty prefix selects the log sample.
+    /// </summary>
     internal Shown Find(string place, string beginning)
     {
         Shown[] here = [.. _shown.Where(shown => place.Split('#') is not [_, string section] || shown.Section == section)];
@@ -53,12 +61,14 @@ internal sealed class OperatorPage
             found = [.. here.Where(shown => shown.Command.StartsWith(beginning, StringComparison.Ordinal))];
         return found is [Shown only]
             ? only
-            : throw new InvalidOperationException($"{place} has {found.Length} of '{(beginning.Length > 0 ? Prompt + beginning : Fence + "log")}', where a test needs one; page.md#section tells equal ones apart");
+            : throw new InvalidOperationException(
+                $"{place} has {found.Length} of '{(beginning.Length > 0 ? Prompt + beginning : Fence + "log")}', "
+                + "but a test needs exactly one; use page.md#section to choose between duplicates");
     }
 
     internal void Rewrite(Shown shown, IEnumerable<string> output) => File.WriteAllLines(_path, [.. Lines[..shown.Start], .. output, .. Lines[shown.End..]]);
 
-    /// <summary>The index of the line that closes it.</summary>
+    /// <summary>Parses a code block, and returns the index of its closing fence.</summary>
     private int ReadBlock(string section, int opening)
     {
         int closing = Array.IndexOf(Lines, Fence, opening + 1);
@@ -69,7 +79,9 @@ internal sealed class OperatorPage
         if (kind == "log")
             _shown.Add(new Shown(section, "", opening + 1, closing));
         else if (kind == "console" && prompts.FirstOrDefault() == opening + 1)
-            _shown.AddRange(prompts.Select((line, i) => new Shown(section, Lines[line][Prompt.Length..], line + 1, prompts.ElementAtOrDefault(i + 1) is > 0 and int next ? next : closing)));
+            _shown.AddRange(prompts.Select((line, i) => new Shown(
+                section, Lines[line][Prompt.Length..], line + 1,
+                prompts.ElementAtOrDefault(i + 1) is > 0 and int next ? next : closing)));
         else if (kind is "" or "text" or "console" || prompts.Length > 0)
             _unmarked.Add(opening);
         return closing;

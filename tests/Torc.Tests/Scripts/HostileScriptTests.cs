@@ -2,7 +2,9 @@ using Torc.Scripts;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>Scripts that would take a server down, or all of its time. Each ends with an error, and the machine goes on.</summary>
+/// <summary>
+/// Tests scripts that would crash or hang a server. Each must end with an error, and leave the interpreter usable.
+/// </summary>
 public sealed class HostileScriptTests
 {
     private const long AllocatedBytesMax = 1L << 31;

@@ -3,7 +3,7 @@ using Torc.Scripts.Values;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>A table against a dictionary, with random keys of all kinds.</summary>
+/// <summary>Compares a Lua table with a dictionary, using random integer, fractional and string keys.</summary>
 public sealed class LuaTableTests
 {
     [Fact]

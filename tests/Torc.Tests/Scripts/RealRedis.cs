@@ -6,7 +6,9 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>A redis-server of this machine on a socket in a folder of its own, to take replies from.</summary>
+/// <summary>
+/// Runs the locally installed redis-server on a Unix socket in a temporary directory, to record reference replies.
+/// </summary>
 internal sealed class RealRedis : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("torc-redis-").FullName;
@@ -16,10 +18,14 @@ internal sealed class RealRedis : IDisposable
     public RealRedis()
     {
         string path = Path.Combine(_folder, "socket");
-        _process = Process.Start(new ProcessStartInfo("redis-server", ["--port", "0", "--unixsocket", path, "--dir", _folder, "--save", ""]) { RedirectStandardOutput = true })!;
+        _process = Process.Start(
+            new ProcessStartInfo("redis-server", ["--port", "0", "--unixsocket", path, "--dir", _folder, "--save", ""])
+            {
+                RedirectStandardOutput = true
+            })!;
         while (_process.StandardOutput.ReadLine()?.Contains("eady to accept", StringComparison.Ordinal) == false)
         {
-            // the lines before that are of no interest
+            // Skip the startup log until the server is ready.
         }
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         socket.Connect(new UnixDomainSocketEndPoint(path));

@@ -4,7 +4,9 @@ using Torc.Base;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>What is encoded and decoded again is what it was, for random values of a printed seed.</summary>
+/// <summary>
+/// Checks that random values survive encoding and decoding by the Lua libraries. A failure prints its seed.
+/// </summary>
 public sealed class RoundTripTests
 {
     private const string Compare = """
@@ -76,7 +78,8 @@ public sealed class RoundTripTests
         1 => RandomText(random),
         2 => random.Chance(0.5) ? "true" : "false",
         3 or 4 => $"{{{string.Join(", ", Enumerable.Range(0, random.Below(8)).Select(_ => RandomValue(random, isExact, depth - 1)))}}}",
-        _ => $"{{{string.Join(", ", Enumerable.Range(0, random.Below(8)).Select(index => $"[{RandomText(random)} .. 'k{index}'] = {RandomValue(random, isExact, depth - 1)}"))}}}",
+        _ => $"{{{string.Join(", ", Enumerable.Range(0, random.Below(8))
+            .Select(index => $"[{RandomText(random)} .. 'k{index}'] = {RandomValue(random, isExact, depth - 1)}"))}}}",
     };
 
     private static string RandomNumber(SeededRandom random, bool isExact)

@@ -3,11 +3,11 @@ using System.Text;
 namespace Torc.Tests.Scripts;
 
 /// <summary>
-/// A script and what redis-server replies to it. In the files of <c>testdata/scripts</c>:
+/// A script and redis-server's reply to it. The files in <c>testdata/scripts</c> have this format:
 /// <code>
 /// > return redis.call('GET', KEYS[1])    an EVAL; 3> over RESP3, L> a FUNCTION LOAD, F> an FCALL by name
-/// . end                                  another line of it
-/// @ 1 name                               the number of keys, keys and arguments
+/// . end                                  a continuation line of the script
+/// @ 1 name                               the number of keys, followed by the keys and arguments
 /// ! "GET" "name"                         a command that the script runs,
 /// = $3\r\nada\r\n                        and its reply
 /// $3\r\nada\r\n                          the reply to the client
@@ -15,7 +15,10 @@ namespace Torc.Tests.Scripts;
 /// </summary>
 internal sealed class ScriptCase
 {
-    /// <summary>How it is run: nothing, <c>3</c>, <c>L</c> or <c>F</c>.</summary>
+    /// <summary>
+    /// How the script is run: empty for EVAL, <c>3</c> for EVAL over RESP3, <c>L</c> for FUNCTION LOAD, or <c>F</c> for
+    /// FCALL.
+    /// </summary>
     public required string Kind { get; init; }
 
     public required string Source { get; init; }
@@ -61,7 +64,7 @@ internal sealed class ScriptCase
         return text.Append($"{Reply}\n\n").ToString();
     }
 
-    /// <summary>Bytes in one line of plain characters.</summary>
+    /// <summary>Escapes bytes as one line of printable ASCII.</summary>
     public static string Escape(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder();

@@ -4,7 +4,7 @@ using Torc.Scripts;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>What a host relies on, besides replies.</summary>
+/// <summary>Tests the interface between the Lua interpreter and its host, apart from the replies of scripts.</summary>
 public sealed class ScriptMachineTests
 {
     private const int AllocatedBytesMax = 600;
@@ -63,7 +63,8 @@ public sealed class ScriptMachineTests
 
     [Fact]
     public void Numbers_are_drawn_as_Redis_draws_them() =>
-        _player.Play("math.randomseed(0) return {tostring(math.random()), tostring(math.random())}").ShouldBe("*2\\r\\n$16\\r\\n0.17082803611217\\r\\n$16\\r\\n0.74990198051087\\r\\n");
+        _player.Play("math.randomseed(0) return {tostring(math.random()), tostring(math.random())}")
+            .ShouldBe("*2\\r\\n$16\\r\\n0.17082803611217\\r\\n$16\\r\\n0.74990198051087\\r\\n");
 
     [Fact]
     public void Scripts_see_the_version_that_INFO_tells() =>
@@ -89,7 +90,11 @@ public sealed class ScriptMachineTests
             """u8.ToArray();
         FunctionLibrary.TryLoad(source, _player.Machine, out FunctionLibrary? library, out _).ShouldBeTrue();
         library.Name.ShouldBe("mylib");
-        library.Functions.ShouldBe([new ScriptFunction("about", "says it", ScriptFlags.NoWrites | ScriptFlags.AllowStale), new ScriptFunction("count", null, ScriptFlags.None)]);
+        library.Functions.ShouldBe(
+        [
+            new ScriptFunction("about", "says it", ScriptFlags.NoWrites | ScriptFlags.AllowStale),
+            new ScriptFunction("count", null, ScriptFlags.None)
+        ]);
         using var another = new ScriptMachine(new ScriptLimits());
         another.Start(library, "COUNT", new ScriptArguments(new(), 0, 0)).ShouldBe(ScriptStep.Ended);
         ScriptCase.Escape(another.Reply).ShouldBe(":1\\r\\n");

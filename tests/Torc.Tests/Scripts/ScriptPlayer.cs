@@ -4,10 +4,10 @@ using Torc.Scripts;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>Answers the commands of a script.</summary>
+/// <summary>Returns the RESP reply to a command that a script calls.</summary>
 internal delegate byte[] CommandHost(CommandBuffer command, RespProtocol protocol);
 
-/// <summary>Runs cases on one machine, as a server would for one client after the other.</summary>
+/// <summary>Runs test scripts one after another on the same interpreter, as a server would.</summary>
 internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null) : IDisposable
 {
     private readonly Dictionary<string, FunctionLibrary> _functions = [];
@@ -16,7 +16,7 @@ internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null
 
     public void Dispose() => Machine.Dispose();
 
-    /// <summary>The reply to the client.</summary>
+    /// <summary>Runs a script, and returns its escaped RESP reply.</summary>
     public string Play(ScriptCase one)
     {
         byte[] source = Encoding.Latin1.GetBytes(one.Source);

@@ -5,14 +5,19 @@ using Torc.Tests.Architecture;
 namespace Torc.Tests.Scripts;
 
 /// <summary>
-/// Scripts, and the replies of redis-server 7.0.15 to them, byte for byte. TORC_REWRITE_GOLDEN=redis starts the redis-server of this machine and
-/// takes the replies from there; new scripts need only their first line.
+/// Compares the replies of scripts, byte for byte, with those recorded from redis-server 7.0.15. To add a case, write
+/// only the script, and run with TORC_REWRITE_GOLDEN=redis, which records the replies from the locally installed
+/// redis-server.
 /// </summary>
 public sealed class ScriptTableTests
 {
     private static readonly string Folder = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "scripts");
 
-    public static TheoryData<string> Tables => [.. Directory.EnumerateFiles(Folder, "*.txt").Select(path => Path.GetFileNameWithoutExtension(path)).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Tables =>
+    [
+        .. Directory.EnumerateFiles(Folder, "*.txt")
+            .Select(path => Path.GetFileNameWithoutExtension(path)).Order(StringComparer.Ordinal)
+    ];
 
     [Theory]
     [MemberData(nameof(Tables))]
@@ -63,7 +68,7 @@ public sealed class ScriptTableTests
             string[] start = one.Kind switch { "L" => ["FUNCTION", "LOAD", "REPLACE", one.Source], "F" => ["FCALL", one.Source], _ => ["EVAL", one.Source] };
             one.Reply = ScriptCase.Escape(redis.Ask(one.Kind == "L" ? start : [.. start, .. one.Arguments.Split(' ')]));
             redis.Ask("FLUSHALL");
-            player.Play(one); // runs the commands one by one, to learn their replies
+            player.Play(one); // sends the script's commands to Redis one by one, to record their replies
             text.Append(one.Write());
         }
         File.WriteAllText(path, text.ToString(), Encoding.Latin1);

@@ -5,7 +5,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Tests.Scripts;
 
-/// <summary>A table that a value holds many times is copied, not walked each time.</summary>
+/// <summary>
+/// When a Lua value refers to the same table many times, the encoders copy the table's earlier output instead of
+/// traversing it again. A value of exponential size then hits the memory limit quickly.
+/// </summary>
 public sealed class SharedTableTests
 {
     private const int MemoryBytes = 4 << 20;

@@ -3,7 +3,9 @@ using Torc.Base;
 
 namespace Torc.Tests.Search;
 
-/// <summary>Copies of a vector in an HNSW field hide neither other vectors nor each other.</summary>
+/// <summary>
+/// Tests that many copies of one vector in an HNSW index do not make other vectors, or each other, unreachable.
+/// </summary>
 public sealed class DuplicateVectorTests
 {
     private const int Copies = 150, Others = 600;
@@ -89,7 +91,7 @@ public sealed class DuplicateVectorTests
     private static string[] Nearest(SplitIndex index, float[] vector, int count, string filter = "*") =>
         index.Keys($"{filter}=>[KNN {count} @v $v]", "PARAMS", 2, "v", Bytes(vector), "LIMIT", 0, 100);
 
-    /// <summary>A vector of length one, which is its own nearest neighbor in every metric.</summary>
+    /// <summary>Returns a random unit vector, which is its own nearest neighbor in every metric.</summary>
     private float[] Draw()
     {
         float[] vector = [.. Enumerable.Range(0, _dimensions).Select(_ => (float)_random.Unit() - 0.5f)];

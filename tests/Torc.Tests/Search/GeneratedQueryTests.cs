@@ -6,7 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search;
 
-/// <summary>The engine against a plain program. <c>TORC_NIGHTLY=1</c> takes other seeds and more documents.</summary>
+/// <summary>
+/// Compares the search engine with a naive model on random queries. <c>TORC_NIGHTLY=1</c> uses a random seed and more
+/// documents.
+/// </summary>
 public sealed class GeneratedQueryTests
 {
     private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
@@ -72,7 +75,10 @@ public sealed class GeneratedQueryTests
             reply.Items[0].Integer.ShouldBe(found.Length, why);
             string[] still = [.. items.Live.Where(item => !states.ContainsKey(item.Key) && query.Holds(item)).Select(item => item.Key).Order()];
             found.Where(key => !states.ContainsKey(key)).Order().SequenceEqual(still).ShouldBeTrue(why);
-            found.Where(states.ContainsKey).All(key => states[key].Any(query.Holds) || (items.All.TryGetValue(key, out Item? last) && query.Holds(last))).ShouldBeTrue(why);
+            found.Where(states.ContainsKey)
+                .All(key => states[key].Any(query.Holds)
+                || (items.All.TryGetValue(key, out Item? last) && query.Holds(last)))
+                .ShouldBeTrue(why);
         }
         changes.ShouldBeGreaterThan(1000);
     }
@@ -82,11 +88,14 @@ public sealed class GeneratedQueryTests
     {
         Items items = Filled(false, 200);
         SplitIndex index = items.Index;
-        SearchQuery.TryParse(index.Definition, SplitIndex.Line("FT.SEARCH i '@price:[0 inf]' LIMIT 0 1"), index.Limits, out IndexQuery? question, out _).ShouldBeTrue();
+        SearchQuery.TryParse(
+            index.Definition, SplitIndex.Line("FT.SEARCH i '@price:[0 inf]' LIMIT 0 1"), index.Limits,
+            out IndexQuery? question, out _).ShouldBeTrue();
         RunScope scope = index.Scope(partition => partition % 3 == 0);
         int[] Differing()
         {
-            PartRun whole = index.Finish(question.Start(index.Parts[0], scope with { WantsDigests = true })), cheap = index.Finish(question.StartDigests(index.Parts[1], scope));
+            PartRun whole = index.Finish(question.Start(index.Parts[0], scope with { WantsDigests = true })),
+                cheap = index.Finish(question.StartDigests(index.Parts[1], scope));
             return [.. Enumerable.Range(0, SplitIndex.Partitions).Where(partition => whole.DigestOf(partition) != cheap.DigestOf(partition))];
         }
         Differing().ShouldBeEmpty();
@@ -99,7 +108,8 @@ public sealed class GeneratedQueryTests
         Differing().ShouldBe([SplitIndex.PartitionOf(matches[0].Key)]);
 
         var listed = (KeysPartial)index.Finish(new KeysQuery(question.Query).Start(index.Parts[0], scope)).Result;
-        listed.Keys.Select(found => (Encoding.UTF8.GetString(found.Key), (int)found.Version.High)).ShouldBe(matches.Select(item => (item.Key, item.Written)), ignoreOrder: true);
+        listed.Keys.Select(found => (Encoding.UTF8.GetString(found.Key), (int)found.Version.High))
+            .ShouldBe(matches.Select(item => (item.Key, item.Written)), ignoreOrder: true);
     }
 
     [Fact]

@@ -6,7 +6,10 @@ using static Torc.Tests.Node.Feeds.RelayedFeed;
 
 namespace Torc.Tests.Node.Feeds;
 
-/// <summary>Retention, FEEDGAP, and what clients may do with the streams of a feed.</summary>
+/// <summary>
+/// Tests the retention of a change feed's streams, the FEEDGAP error for readers that have missed entries, and which
+/// commands clients may run on the streams.
+/// </summary>
 public sealed class FeedReadingTests
 {
     private const string Gap = "-FEEDGAP ", Read = $"XREAD STREAMS {StreamKey}";

@@ -3,7 +3,9 @@ using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Feeds;
 
-/// <summary>How to free space when the memory or disk of a cluster with a feed is full.</summary>
+/// <summary>
+/// Tests that space can still be freed when the memory or disk of a cluster with a change feed is full.
+/// </summary>
 public sealed class FullStorageFeedTests
 {
     [Theory]
@@ -14,7 +16,7 @@ public sealed class FullStorageFeedTests
     public void A_covered_key_can_be_deleted_if_that_frees_space(int nodes, StorageMode mode)
     {
         LoopCluster cluster = FullCluster.Open(nodes, mode, shards: 1).WithFeed();
-        string key = new('k', 200); // its entry cannot fit into the space that the fillers leave
+        string key = new('k', 200); // long, so that its feed entry cannot fit in the remaining space
         cluster.Await($"MSET {key}small v {key}large {new string('v', 1_500)}").ShouldBe("+OK");
         cluster.Elapse(100);
         cluster.Fill();

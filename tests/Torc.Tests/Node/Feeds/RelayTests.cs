@@ -7,6 +7,10 @@ using static Torc.Tests.Node.Feeds.RelayedFeed;
 
 namespace Torc.Tests.Node.Feeds;
 
+/// <summary>
+/// Tests the relay of a change feed. A write appends its entry to a replicated per-key outbox, and the relay, which
+/// runs on a replica of the feed's stream, moves the entries from the outboxes to that stream.
+/// </summary>
 public sealed class RelayTests
 {
     private const string GroupRead = "XREADGROUP GROUP g c BLOCK 0";

@@ -6,7 +6,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Feeds;
 
-/// <summary>Helpers for the feed <c>f</c>, which has the new values of the keys that begin with <c>k</c>.</summary>
+/// <summary>
+/// Helpers for tests of the change feed <c>f</c>, which records the new values of the keys that begin with <c>k</c>.
+/// Entries wait in per-key outboxes until they are relayed to the feed's stream.
+/// </summary>
 internal static class RelayedFeed
 {
     public const string StreamKey = "__feed__:f:0";

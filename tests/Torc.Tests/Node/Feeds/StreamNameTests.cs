@@ -5,7 +5,7 @@ using Torc.Tests.Server.Cli.Migration;
 
 namespace Torc.Tests.Node.Feeds;
 
-/// <summary>Ordinary keys whose names resemble those of feed streams.</summary>
+/// <summary>Tests ordinary keys whose names resemble those of the streams of a change feed.</summary>
 public sealed class StreamNameTests
 {
     private const string Create = "TORC.FEED CREATE f PREFIX _";

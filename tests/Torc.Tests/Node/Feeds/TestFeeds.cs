@@ -18,7 +18,7 @@ internal static class TestFeeds
         return cluster[0].Node.View.Map!.Feeds.Find(name).ShouldNotBeNull();
     }
 
-    /// <summary>Creates the streams of such a feed, and returns its definition without adding it.</summary>
+    /// <summary>Creates the streams of a feed, and returns its definition without adding it to the map.</summary>
     public static FeedDefinition PrepareFeed(
         this LoopCluster cluster, string name, string prefix, FeedValues values = FeedValues.None, int streams = 1,
         Func<FeedDefinition, FeedDefinition>? adjust = null)
@@ -41,7 +41,7 @@ internal static class TestFeeds
         return feed;
     }
 
-    /// <summary>Has the next map decided, and gives all nodes time to adopt it.</summary>
+    /// <summary>Asks the voters to decide the next cluster map, and gives all nodes time to adopt it.</summary>
     public static void ChangeFeeds(this LoopCluster cluster, Func<ClusterMap, ClusterMap?> next)
     {
         var request = new ClusterRequest(long.MaxValue, new OperatorRequest.ChangeFeeds(next));

@@ -5,6 +5,10 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Node.Replication;
 
+/// <summary>
+/// Tests which of several equally near replicas a node prefers to read from. A higher grade means that the node already
+/// exchanges more traffic with that peer.
+/// </summary>
 public sealed class PeerAffinitiesTests
 {
     [Fact]

@@ -9,7 +9,7 @@ public sealed class MemcachedReaderTests
     private const int ValueBytesMax = 10;
     private static readonly string LongestKey = new('k', MemcachedRequest.KeyBytesMax);
 
-    /// <summary>What a client sends, and the requests that it is.</summary>
+    /// <summary>Pairs of client input and the requests that it parses to, as formatted by <see cref="Show"/>.</summary>
     public static TheoryData<string, string> Corpus => new()
     {
         { "get a\r\n", "Get a v; EndOfKeys" },
@@ -26,7 +26,10 @@ public sealed class MemcachedReaderTests
         { "set a x 0 9\r\nflush_all\r\nmn\r\n", $"Refused {MemcachedErrors.Format}; NoOperation meta" },
         { "set a 4294967296 0 1\r\nx\r\nset a 0 0 -1\r\nset a 0 0\r\n", $"Refused {MemcachedErrors.Format}; Refused {MemcachedErrors.Format}; Refused ERROR" },
         { "set a 0 0 1\r\nxy\r\n", $"Refused {MemcachedErrors.Chunk}; Refused ERROR" },
-        { "delete a\r\ndelete a 0 noreply\r\ndelete noreply\r\ndelete a 5\r\n", $"Delete a; Delete a q; Delete noreply; Refused {MemcachedErrors.DeleteFormat}" },
+        {
+            "delete a\r\ndelete a 0 noreply\r\ndelete noreply\r\ndelete a 5\r\n",
+            $"Delete a; Delete a q; Delete noreply; Refused {MemcachedErrors.DeleteFormat}"
+        },
         { "incr a 7\r\ndecr a 0 noreply\r\nincr a -1\r\n", $"Count a Increment v D7; Count a Decrement q v D0; Refused {MemcachedErrors.Delta}" },
         { "touch a 4000000000\r\ntouch a never\r\n", $"Touch a T4000000000; Refused {MemcachedErrors.Time}" },
         { "flush_all\r\nflush_all 0 noreply\r\nflush_all 9\r\n", $"FlushAll; FlushAll q; Refused {MemcachedErrors.DelayedFlush}" },
@@ -34,9 +37,17 @@ public sealed class MemcachedReaderTests
         { "mg a t v Oxy k c N30 R9 q\r\n", "Get a meta q v c N30 R9 [ t Oxy ka c]" },
         { "mg YSBi k b s\r\nme YSBi b\r\nmg a b\r\n", $"Get a b meta [ kYSBi b s]; Describe a b meta [YSBi]; Refused {MemcachedErrors.EncodedKey}" },
         { "ms a 2 MA F3 T4 C5 E6 I f\r\nxy\r\n", "Store a Append meta F3 T4 C5 E6 I =xy" },
-        { "ms a 2 MX\r\nmn\r\nms a 2 T1 T1\r\nmn\r\nms a\r\n", $"Refused {MemcachedErrors.StoreMode}; Refused {MemcachedErrors.RepeatedFlag}; Refused {MemcachedErrors.Format}" },
+        {
+            "ms a 2 MX\r\nmn\r\nms a 2 T1 T1\r\nmn\r\nms a\r\n",
+            $"Refused {MemcachedErrors.StoreMode}; Refused {MemcachedErrors.RepeatedFlag}; "
+            + $"Refused {MemcachedErrors.Format}"
+        },
         { "md a I T3 q\r\nma a M- D2 J8 N0\r\nma a\r\n", "Delete a meta q T3 I; Count a Decrement meta N0 D2 J8; Count a Increment meta" },
-        { $"mg a !\r\nmg a ÿ\r\nmg a O{LongestKey}\r\n", $"Refused {MemcachedErrors.UnknownFlag}; Refused {MemcachedErrors.RepeatedFlag}; Refused {MemcachedErrors.Opaque}" },
+        {
+            $"mg a !\r\nmg a ÿ\r\nmg a O{LongestKey}\r\n",
+            $"Refused {MemcachedErrors.UnknownFlag}; Refused {MemcachedErrors.RepeatedFlag}; "
+            + $"Refused {MemcachedErrors.Opaque}"
+        },
         { "quit\r\nflush_all\r\n", "Close" },
         { "POST / HTTP/1.1\r\n\r\nflush_all\r\n", $"Close {MemcachedErrors.Http}" },
         { "cache_memlimit 7\r\n", $"Refused {MemcachedErrors.MemoryLimit}" },
@@ -100,10 +111,12 @@ public sealed class MemcachedReaderTests
         [
             (true, $"{request.Verb}"), (!request.Key.IsEmpty, Encoding.Latin1.GetString(request.Key)), (request.Mode != MemcachedMode.Set, $"{request.Mode}"),
             (request.IsMeta, "meta"), (request.IsQuiet, "q"), (request.WantsValue, "v"), (request.WantsCas, "c"), (request.Flags != 0, $"F{request.Flags}"),
-            (request.Ttl is not null, $"T{request.Ttl}"), (request.VivifyTtl is not null, $"N{request.VivifyTtl}"), (request.RecacheTtl is not null, $"R{request.RecacheTtl}"),
+            (request.Ttl is not null, $"T{request.Ttl}"), (request.VivifyTtl is not null, $"N{request.VivifyTtl}"),
+            (request.RecacheTtl is not null, $"R{request.RecacheTtl}"),
             (request.Cas is not null, $"C{request.Cas}"), (request.NewCas is not null, $"E{request.NewCas}"), (request.Delta != 1, $"D{request.Delta}"),
             (request.Initial != 0, $"J{request.Initial}"), (request.Invalidates, "I"),
-            (request.Returned.Length > 0, $"[{Encoding.Latin1.GetString(request.Returned.Written)}]"), (request.Value.Length > 0, $"={Encoding.Latin1.GetString(request.Value.Written)}"),
+            (request.Returned.Length > 0, $"[{Encoding.Latin1.GetString(request.Returned.Written)}]"),
+            (request.Value.Length > 0, $"={Encoding.Latin1.GetString(request.Value.Written)}"),
         ];
         return string.Join(' ', parts.Where(static part => part.IsThere).Select(static part => part.Text));
     }

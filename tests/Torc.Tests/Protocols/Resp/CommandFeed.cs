@@ -3,13 +3,18 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Protocols.Resp;
 
-/// <summary>Feeds bytes to a command reader in chosen pieces and writes down what came of it, as text to compare.</summary>
+/// <summary>
+/// Feeds bytes to a command reader in chosen pieces, and records the results as text that tests can compare.
+/// </summary>
 internal sealed class CommandFeed(RespLimits limits) : IDisposable
 {
     private readonly RespCommandReader _reader = new();
     private readonly CommandBuffer _command = new();
 
-    /// <summary>Commands as <c>[a|b]</c>, refused ones as <c>(why)</c>, then the error or, when the input ended within a command, <c>…</c>.</summary>
+    /// <summary>
+    /// The results so far: commands as <c>[a|b]</c>, and refused commands as <c>(reason)</c>. The text ends with the
+    /// protocol error, if any, or with <c>…</c> if the input ended within a command.
+    /// </summary>
     internal StringBuilder Seen { get; } = new();
 
     internal bool Failed { get; private set; }
@@ -47,9 +52,9 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
             int before = piece.Length;
             outcome = _reader.Read(ref piece, _command, limits, out RespError? error);
             if (outcome == ParseOutcome.NeedMore)
-                piece.Length.ShouldBe(0, "a reader that needs more has taken everything");
+                piece.Length.ShouldBe(0, "a reader that needs more input must have consumed all of it");
             if (outcome == ParseOutcome.Command)
-                piece.Length.ShouldBeLessThan(before, "a command costs at least a byte");
+                piece.Length.ShouldBeLessThan(before, "a command consumes at least one byte");
             Note(outcome, error);
         } while (outcome is ParseOutcome.Command or ParseOutcome.Refused);
     }

@@ -3,8 +3,8 @@ using Torc.Base;
 namespace Torc.Tests.Protocols.Resp;
 
 /// <summary>
-/// Frames that a broken or hostile peer may send: pure noise, noise made of RESP's own bytes, and valid frames of the corpus
-/// with bytes changed, dropped, doubled, spliced, or numbers replaced by awkward ones. Seeded.
+/// Generates seeded fuzz input that a broken or hostile peer might send: random bytes, random RESP syntax characters,
+/// and valid frames in which bytes are changed, dropped or spliced in, or numbers are replaced with edge cases.
 /// </summary>
 internal sealed class HostileFrames(SeededRandom random, IReadOnlyList<byte[]> corpus)
 {
@@ -18,7 +18,10 @@ internal sealed class HostileFrames(SeededRandom random, IReadOnlyList<byte[]> c
             "4294967297", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "18446744073709551617", "007", "+1", "1e3", "" }
             .Select(RespCorpus.Bytes)];
 
-    /// <summary>Writes the next frame to the front of <paramref name="frame"/>, which has room for <see cref="FrameBytesMax"/>.</summary>
+    /// <summary>
+    /// Writes the next frame to <paramref name="frame"/>, which must have room for <see cref="FrameBytesMax"/> bytes,
+    /// and returns its length.
+    /// </summary>
     internal int Next(Span<byte> frame)
     {
         switch (random.Below(8))

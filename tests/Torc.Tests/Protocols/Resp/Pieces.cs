@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Torc.Tests.Protocols.Resp;
 
-/// <summary>Sequences of many segments, as a pipe hands them out.</summary>
+/// <summary>Builds multi-segment byte sequences, like those that a <c>PipeReader</c> returns.</summary>
 internal static class Pieces
 {
     internal static ReadOnlySequence<byte> Cut(byte[] data, int split) => Of(data.AsMemory(0, split), data.AsMemory(split));

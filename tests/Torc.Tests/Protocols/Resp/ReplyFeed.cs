@@ -3,7 +3,9 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Protocols.Resp;
 
-/// <summary>Feeds bytes to a reply reader in chosen pieces and writes down what came of it, as text to compare.</summary>
+/// <summary>
+/// Feeds bytes to a reply reader in chosen pieces, and records the results as text that tests can compare.
+/// </summary>
 internal sealed class ReplyFeed(RespReplyLimits limits)
 {
     internal const string Error = "error: ";
@@ -57,9 +59,9 @@ internal sealed class ReplyFeed(RespReplyLimits limits)
             ReplyOutcome outcome = _reader.Read(ref piece, out RespValue? reply, out RespError? error);
             _within = outcome == ReplyOutcome.NeedMore;
             if (_within)
-                piece.Length.ShouldBe(0, "a reader that needs more has taken everything");
+                piece.Length.ShouldBe(0, "a reader that needs more input must have consumed all of it");
             if (outcome == ReplyOutcome.Reply)
-                piece.Length.ShouldBeLessThan(before, "a reply costs at least a byte");
+                piece.Length.ShouldBeLessThan(before, "a reply consumes at least one byte");
             Note(outcome, reply, error);
         }
     }

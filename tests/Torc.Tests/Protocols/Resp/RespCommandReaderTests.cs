@@ -156,7 +156,7 @@ public sealed class RespCommandReaderTests
         {
             input = piece;
             reader.Read(ref input, command, Limits, out _).ShouldBe(ParseOutcome.NeedMore);
-            // Memory follows what arrived: at most twice that, and never what was announced.
+            // The buffer grows with the bytes received, to at most twice their size, regardless of the declared length.
             command.CapacityBytes.ShouldBeLessThanOrEqualTo(2L * (given + pieceBytes) + CommandBuffer.RetainedBytesMax);
         }
         input = "\r\n"u8;
@@ -177,7 +177,7 @@ public sealed class RespCommandReaderTests
         const int smallBytes = 4096;
         RespLimits wide = new() { ArgumentsMax = int.MaxValue, BulkBytesMax = int.MaxValue, CommandBytesMax = int.MaxValue };
         long allocated = 0;
-        for (int round = 0; round < 2; round++) // the first may fill the thread's pools
+        for (int round = 0; round < 2; round++) // the first round may fill the thread's buffer pools
         {
             var reader = new RespCommandReader();
             using var command = new CommandBuffer();

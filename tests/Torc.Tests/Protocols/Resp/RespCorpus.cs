@@ -3,10 +3,13 @@ using Xunit.Sdk;
 
 namespace Torc.Tests.Protocols.Resp;
 
-/// <summary>Payloads that the tests split at every byte and mutate. Latin-1, so that any byte can be written.</summary>
+/// <summary>
+/// RESP payloads that the tests split at every byte and mutate. The strings are Latin-1, so that they can hold any
+/// byte.
+/// </summary>
 internal static class RespCorpus
 {
-    /// <summary>Input, and the commands in it as <see cref="CommandFeed"/> writes them.</summary>
+    /// <summary>Valid inputs, each with its commands as formatted by <see cref="CommandFeed"/>.</summary>
     internal static readonly (string Input, string Commands)[] Commands =
     [
         ("*1\r\n$4\r\nPING\r\n", "[PING]"),
@@ -33,7 +36,9 @@ internal static class RespCorpus
         ("*1\r\n$4\r\nPING\r\n*2\r\n$3\r\nGE", "[PING]…"),
     ];
 
-    /// <summary>Input that ends a connection, and what is seen of it under the default limits.</summary>
+    /// <summary>
+    /// Inputs that close the connection, each with the expected commands and error under the default limits.
+    /// </summary>
     internal static readonly (string Input, string Seen)[] Errors =
     [
         ("*abc\r\n", "ERR Protocol error: invalid multibulk length"),
@@ -81,7 +86,10 @@ internal static class RespCorpus
         ("*2\r\n$5\r\nHOST:\r\n$1\r\nx\r\n", CrossProtocol),
     ];
 
-    /// <summary>Replies of RESP2 and RESP3, and the values in them as <see cref="Torc.Protocols.Resp.RespValue.ToString"/> gives them.</summary>
+    /// <summary>
+    /// RESP2 and RESP3 replies, each with its values as formatted by
+    /// <see cref="Torc.Protocols.Resp.RespValue.ToString"/>.
+    /// </summary>
     internal static readonly (string Input, string Values)[] Replies =
     [
         ("+OK\r\n", "\"OK\""),
@@ -95,7 +103,8 @@ internal static class RespCorpus
         ("*3\r\n:1\r\n$1\r\na\r\n*2\r\n+x\r\n$-1\r\n", "[(integer) 1, \"a\", [\"x\", (nil)]]"),
         ("*1\r\n*1\r\n*1\r\n*0\r\n", "[[[[]]]]"),
         ("#t\r\n#f\r\n", "(true);(false)"),
-        (",1.5\r\n,-0\r\n,10\r\n,1e-7\r\n,inf\r\n,-inf\r\n,nan\r\n", "(double) 1.5;(double) -0;(double) 10;(double) 1e-7;(double) inf;(double) -inf;(double) nan"),
+        (",1.5\r\n,-0\r\n,10\r\n,1e-7\r\n,inf\r\n,-inf\r\n,nan\r\n",
+            "(double) 1.5;(double) -0;(double) 10;(double) 1e-7;(double) inf;(double) -inf;(double) nan"),
         ("(3492890328409238509324850943850943825024385\r\n(-7\r\n", "(big number) 3492890328409238509324850943850943825024385;(big number) -7"),
         ("!21\r\nSYNTAX invalid syntax\r\n", "(error) SYNTAX invalid syntax"),
         ("=15\r\ntxt:Some string\r\n", "\"Some string\""),

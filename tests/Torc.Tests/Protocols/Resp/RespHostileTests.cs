@@ -6,10 +6,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Tests.Protocols.Resp;
 
 /// <summary>
-/// The readers against <see cref="FramesTotal"/> hostile frames each. Every frame is read twice, whole and in random
-/// pieces, and both must end alike: after the same number of commands or replies with the same content, in the same
-/// error or in none. An exception fails the test by itself. They run with no other test beside them, because they measure
-/// the memory of the process.
+/// Fuzzes the command and reply readers with <see cref="FramesTotal"/> frames each. Every frame is read twice, once
+/// whole and once in random pieces, and both reads must give the same commands or replies and the same error, without
+/// throwing. No other test may run in parallel, because these tests measure the memory of the process.
 /// </summary>
 [Collection(nameof(RespHostileTests))]
 [CollectionDefinition(nameof(RespHostileTests), DisableParallelization = true)]
@@ -19,7 +18,7 @@ public sealed class RespHostileTests
     private const long MemoryGrowthBytesMax = 64 * 1024 * 1024;
     private const ulong Seed = 20_261;
 
-    // A connection that ends neither in a command nor in an error is cut after this many frames, as a peer might do.
+    // The probability that the peer disconnects after a frame, possibly in the middle of a command.
     private const double HangUpChance = 0.3;
 
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(60);
@@ -48,7 +47,7 @@ public sealed class RespHostileTests
             bool alike = whole.Hash == pieces.Hash && whole.Commands == pieces.Commands
                 && whole.Error == pieces.Error && whole.AtStart == pieces.AtStart;
             bool documented = whole.Error?.Message.StartsWith("ERR Protocol error: ", StringComparison.Ordinal) ?? true;
-            // Going on with the rest of a cut command is part of the game; but no connection outlives its error.
+            // A partial command may continue in the next frame, but an error always closes the connection.
             if (whole.Error is not null || random.Chance(HangUpChance))
             {
                 whole.HangUp();
@@ -58,7 +57,7 @@ public sealed class RespHostileTests
             pieces.StartFrame();
             return alike && documented;
         });
-        // The mixture reaches every outcome often.
+        // Check that the generated frames produce each outcome often.
         commands.ShouldBeGreaterThan(FramesTotal / 10);
         errors.ShouldBeGreaterThan(FramesTotal / 10);
         unfinished.ShouldBeGreaterThan(FramesTotal / 50);
@@ -115,7 +114,9 @@ public sealed class RespHostileTests
         (GC.GetTotalMemory(forceFullCollection: true) - before).ShouldBeLessThan(MemoryGrowthBytesMax);
     }
 
-    /// <summary>One connection to the server, and a hash over the commands that the current frame completed.</summary>
+    /// <summary>
+    /// The server's side of a connection, with a hash of the commands that the current frame has completed.
+    /// </summary>
     private sealed class CommandDigest : IDisposable
     {
         private readonly RespCommandReader _reader = new();
@@ -152,7 +153,9 @@ public sealed class RespHostileTests
         public void Dispose() => _command.Dispose();
     }
 
-    /// <summary>One connection from a client, and a hash over the replies that the current frame completed.</summary>
+    /// <summary>
+    /// The client's side of a connection, with a hash of the replies that the current frame has completed.
+    /// </summary>
     private sealed class ReplyDigest
     {
         private readonly RespReplyReader _reader = new();

@@ -28,10 +28,16 @@ public sealed class RespLimitsTests
 
     [Theory]
     [InlineData("*5\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n$1\r\nd\r\n$1\r\ne\r\n", "[a|b|c|d|e]")]
-    [InlineData("*6\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n$1\r\nd\r\n$1\r\ne\r\n$0\r\n\r\n", "(ERR too many arguments: 6 are over the limit of 5 for one command)")]
-    [InlineData("*2\r\n$21\r\n012345678901234567890\r\n$1\r\na\r\n", "(ERR argument too long: 21 bytes are over the limit of 20 bytes, which proto-max-bulk-len sets)")]
+    [InlineData(
+        "*6\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n$1\r\nd\r\n$1\r\ne\r\n$0\r\n\r\n",
+        "(ERR too many arguments: 6 are over the limit of 5 for one command)")]
+    [InlineData(
+        "*2\r\n$21\r\n012345678901234567890\r\n$1\r\na\r\n",
+        "(ERR argument too long: 21 bytes are over the limit of 20 bytes, which proto-max-bulk-len sets)")]
     [InlineData("*2\r\n$20\r\n01234567890123456789\r\n$12\r\n012345678901\r\n", "[01234567890123456789|012345678901]")]
-    [InlineData("*2\r\n$20\r\n01234567890123456789\r\n$13\r\n0123456789012\r\n", "(ERR command too large: its arguments are over the limit of 40 bytes, which client-query-buffer-limit sets)")]
+    [InlineData(
+        "*2\r\n$20\r\n01234567890123456789\r\n$13\r\n0123456789012\r\n",
+        "(ERR command too large: its arguments are over the limit of 40 bytes, which client-query-buffer-limit sets)")]
     [InlineData("*6\r\n$21\r\n012345678901234567890\r\n$1\r\nb", "…")]
     public void A_command_over_a_limit_is_read_to_its_end_and_refused_and_the_next_one_is_read(string input, string seen)
     {

@@ -6,7 +6,7 @@ namespace Torc.Tests.Protocols.Resp;
 
 public sealed class RespWriterTests
 {
-    /// <summary>What to write, and how it looks in RESP2 and in RESP3.</summary>
+    /// <summary>Write calls, each with its expected output in RESP2 and in RESP3.</summary>
     private static readonly (Action<ByteWriter, RespProtocol> Write, string Resp2, string Resp3)[] Golden =
     [
         ((to, _) => to.SimpleString("OK"u8), "+OK\r\n", "+OK\r\n"),
@@ -108,7 +108,9 @@ public sealed class RespWriterTests
         }
     }
 
-    /// <summary>Writes a random value, and what <see cref="RespValue.ToString"/> should make of it.</summary>
+    /// <summary>
+    /// Writes a random value, and appends the text that <see cref="RespValue.ToString"/> should return for it.
+    /// </summary>
     private static void WriteRandom(SeededRandom random, ByteWriter to, StringBuilder expected, RespProtocol protocol, int depth)
     {
         bool resp3 = protocol == RespProtocol.Resp3;

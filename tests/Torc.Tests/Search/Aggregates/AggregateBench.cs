@@ -9,7 +9,11 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search.Aggregates;
 
-/// <summary>An index in several parts, asked as a cluster asks: in small steps, with rows that are on disk at times, and through the bytes of the partials.</summary>
+/// <summary>
+/// A test harness that runs FT.AGGREGATE on an index of several parts (one for each shard), as a cluster would. Queries
+/// run in small steps, documents sometimes have to wait for the disk, and partial results are encoded and decoded
+/// before they are merged.
+/// </summary>
 internal sealed class AggregateBench : IDocumentSource
 {
     private readonly IndexDefinition _definition;
@@ -33,10 +37,10 @@ internal sealed class AggregateBench : IDocumentSource
 
     public int RowsRead { get; private set; }
 
-    /// <summary>Steps of the last merge.</summary>
+    /// <summary>The number of steps that the last merge took.</summary>
     public int MergeSteps { get; private set; }
 
-    /// <summary>Words are split at spaces; a tilde within one stands for a space.</summary>
+    /// <summary>Splits a line into arguments at spaces. A tilde stands for a space within an argument.</summary>
     public static string[] Words(string line) => [.. line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Replace('~', ' '))];
 
     public static RespValue Parse(ReadOnlySpan<byte> bytes)
@@ -46,13 +50,16 @@ internal sealed class AggregateBench : IDocumentSource
         return reply.ShouldNotBeNull();
     }
 
-    /// <summary>Names and values in turn, or one JSON text.</summary>
+    /// <summary>Indexes a document, given as alternating field names and values, or as one JSON text.</summary>
     public void Put(string key, params string[] content)
     {
         using var pairs = new ByteWriter();
         foreach (string word in content)
             pairs.WriteBlob(Encoding.UTF8.GetBytes(word));
-        byte[] name = Encoding.UTF8.GetBytes(key), bytes = _documents[key] = _definition.On == DocumentKind.Hash ? pairs.Written.ToArray() : Encoding.UTF8.GetBytes(content[0]);
+        byte[] name = Encoding.UTF8.GetBytes(key),
+            bytes = _documents[key] = _definition.On == DocumentKind.Hash
+            ? pairs.Written.ToArray()
+            : Encoding.UTF8.GetBytes(content[0]);
         int part = (int)(StableHash.Hash64(name) % (ulong)Parts.Length);
         Parts[part].Put(part, name, new DocumentVersion(++_stamp, 1), 0, View(bytes)).ShouldBeTrue();
     }
@@ -67,8 +74,9 @@ internal sealed class AggregateBench : IDocumentSource
         return isOnDisk ? DocumentRead.NotNow : DocumentRead.Found;
     }
 
-    /// <summary>The reply as redis-cli would show it, without quotes.</summary>
-    public string Ask(string line, RespProtocol protocol = RespProtocol.Resp2) => Reply(Words(line), protocol).ToString().Replace("\"", "").Replace("(integer) ", "");
+    /// <summary>Runs a query, and returns the reply as text without quotes.</summary>
+    public string Ask(string line, RespProtocol protocol = RespProtocol.Resp2) =>
+        Reply(Words(line), protocol).ToString().Replace("\"", "").Replace("(integer) ", "");
 
     public RespValue Reply(string[] words, RespProtocol protocol = RespProtocol.Resp2)
     {
@@ -82,7 +90,9 @@ internal sealed class AggregateBench : IDocumentSource
 
     public IndexQuery Question(string line)
     {
-        AggregateQuery.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. Words(line)]), Limits, out IndexQuery? question, out string? error).ShouldBeTrue(error);
+        AggregateQuery.TryParse(
+            _definition, Command(["FT.AGGREGATE", "i", .. Words(line)]), Limits,
+            out IndexQuery? question, out string? error).ShouldBeTrue(error);
         return question!;
     }
 

@@ -6,6 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search.Aggregates;
 
+/// <summary>
+/// Tests FT.AGGREGATE on an index of several parts, one for each shard. In a query line, a tilde stands for a space
+/// within an argument.
+/// </summary>
 public sealed class AggregateTests
 {
     private const string Schema = "SCHEMA shop TAG price NUMERIC note TEXT";
@@ -25,14 +29,16 @@ public sealed class AggregateTests
     [InlineData("apple LOAD 4 @__key @tags AS t", "[2, [__key, a, t, x,y], [__key, b, t, y]]")]
     [InlineData("pear LOAD * APPLY strlen(@tags) AS n", "[1, [tags, , n, 0, shop, North, price, 12.5, note, pear]]")]
     [InlineData("* GROUPBY 1 @shop REDUCE SUM 1 @price REDUCE count 0 AS n",
-        "[3, [shop, North, __generated_aliassumprice, 42.5, n, 2], [shop, South, __generated_aliassumprice, 5, n, 1], [shop, (nil), __generated_aliassumprice, nan, n, 1]]")]
+        "[3, [shop, North, __generated_aliassumprice, 42.5, n, 2], [shop, South, __generated_aliassumprice, 5, n, 1], "
+        + "[shop, (nil), __generated_aliassumprice, nan, n, 1]]")]
     [InlineData("* LOAD 1 tags APPLY split(@tags) AS tag GROUPBY 1 @tag REDUCE COUNT 0 AS n", "[3, [tag, x, n, 1], [tag, y, n, 3], [tag, (nil), n, 1]]")]
     [InlineData("* SORTBY 2 @price DESC", "[4, [price, 30], [price, 12.5], [price, 5], []]")]
     [InlineData("* SORTBY 1 @price MAX 1", "[4, [price, 5]]")]
     [InlineData("* LIMIT 1 1 SORTBY 1 @price", "[4, [price, 12.5]]")]
     [InlineData("* LIMIT 0 0", "[4]")]
     [InlineData("* LIMIT 9223372036854775807 9223372036854775807", "[4]")]
-    [InlineData("* SORTBY 2 @price DESC GROUPBY 0 REDUCE TOLIST 1 @shop AS shops REDUCE FIRST_VALUE 1 @note AS top", "[1, [shops, [North, South], top, red apple]]")]
+    [InlineData("* SORTBY 2 @price DESC GROUPBY 0 REDUCE TOLIST 1 @shop AS shops REDUCE FIRST_VALUE 1 @note AS top",
+        "[1, [shops, [North, South], top, red apple]]")]
     [InlineData("@price:[$low~+inf] FILTER @shop==$shop PARAMS 4 low 10 shop North DIALECT 2", "[2, [shop, North], [shop, North]]")]
     [InlineData("apple ADDSCORES LOAD 1 __key APPLY @__score>0 AS __score", "[2, [__score, 1, __key, a], [__score, 1, __key, b]]")]
     [InlineData("plum GROUPBY 0 REDUCE COUNT 0", "[0]")]
@@ -149,7 +155,8 @@ public sealed class AggregateTests
     {
         AggregateBench bench = Many(30_000);
         RespValue row = bench.Reply(AggregateBench.Words(
-            "* GROUPBY 0 REDUCE QUANTILE 2 price 0.9 AS q REDUCE COUNT_DISTINCTISH 1 price AS about REDUCE COUNT_DISTINCT 1 price AS exact REDUCE RANDOM_SAMPLE 2 price 500 AS some")).Items[1];
+            "* GROUPBY 0 REDUCE QUANTILE 2 price 0.9 AS q REDUCE COUNT_DISTINCTISH 1 price AS about "
+            + "REDUCE COUNT_DISTINCT 1 price AS exact REDUCE RANDOM_SAMPLE 2 price 500 AS some")).Items[1];
         double.Parse(row["q"]!.Text).ShouldBe(27_000, 150);
         double.Parse(row["about"]!.Text).ShouldBe(30_000, 1_500);
         row["exact"]!.Text.ShouldBe("30000");
@@ -201,7 +208,8 @@ public sealed class AggregateTests
         var bench = new AggregateBench(Schema, parts: 1);
         bench.Put("a", "shop", "North", "price", "30");
         foreach (string line in (string[])["* LOAD * SORTBY 1 @price",
-            "* GROUPBY 1 @shop REDUCE TOLIST 1 price REDUCE QUANTILE 2 price 1 REDUCE COUNT_DISTINCTISH 1 price REDUCE FIRST_VALUE 1 price REDUCE RANDOM_SAMPLE 2 price 1"])
+            "* GROUPBY 1 @shop REDUCE TOLIST 1 price REDUCE QUANTILE 2 price 1 REDUCE COUNT_DISTINCTISH 1 price "
+            + "REDUCE FIRST_VALUE 1 price REDUCE RANDOM_SAMPLE 2 price 1"])
         {
             IndexQuery question = bench.Question(line);
             using var whole = new ByteWriter();

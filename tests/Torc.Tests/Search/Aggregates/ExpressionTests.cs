@@ -52,7 +52,8 @@ public sealed class ExpressionTests
     [InlineData("to_number('1e2') + strlen(to_str(2.5))", "103")]
     [InlineData(@"'it\'s \\ \n'", @"it's \ \n")]
     [InlineData("timefmt(@when)", "2018-01-31T16:45:44Z")]
-    [InlineData("timefmt(@when, '%a %A %b %B %e %j %I%p %y %-m %U %W %V %u %s %Z %% %Q')", "Wed Wednesday Jan January 31 031 04PM 18 1 04 05 05 3 1517417144 GMT % %Q")]
+    [InlineData("timefmt(@when, '%a %A %b %B %e %j %I%p %y %-m %U %W %V %u %s %Z %% %Q')",
+        "Wed Wednesday Jan January 31 031 04PM 18 1 04 05 05 3 1517417144 GMT % %Q")]
     [InlineData("timefmt(1e300)", "(nil)")]
     [InlineData("format('%s %s %s %s', minute(@when), hour(@when), day(@when), month(@when))", "1517417100 1517414400 1517356800 1514764800")]
     [InlineData("format('%s %s %s %s %s', dayofweek(@when), dayofmonth(@when), dayofyear(@when), monthofyear(@when), year(@when))", "3 31 30 0 2018")]
@@ -94,7 +95,8 @@ public sealed class ExpressionTests
     [InlineData("1^", "the limit is 100")]
     [InlineData("abs(", "the limit is 100")]
     [InlineData("1+", "at most 1000 operands")]
-    public void Length_and_depth_have_limits(string piece, string error) => Apply(string.Concat(Enumerable.Repeat(piece, 100_000)) + "1").Text.ShouldContain(error);
+    public void Length_and_depth_have_limits(string piece, string error) =>
+        Apply(string.Concat(Enumerable.Repeat(piece, 100_000)) + "1").Text.ShouldContain(error);
 
     [Fact]
     public void A_text_cannot_grow_without_end() =>
@@ -103,7 +105,11 @@ public sealed class ExpressionTests
     [Fact]
     public void Any_bytes_give_a_value_or_an_error()
     {
-        string[] pieces = ["@n", "@t", "@", "$", "1", "-", "e", ".", "(", ")", ",", "'", "\\", "%", "!", "&&", "==", "^", " ", "ÿ", "substr(", "timefmt(", "parsetime(", "split(", "geodistance(", "'%'", "NULL"];
+        string[] pieces =
+        [
+            "@n", "@t", "@", "$", "1", "-", "e", ".", "(", ")", ",", "'", "\\", "%", "!", "&&", "==", "^", " ", "ÿ",
+            "substr(", "timefmt(", "parsetime(", "split(", "geodistance(", "'%'", "NULL"
+        ];
         var random = new SeededRandom(5);
         int values = 0;
         for (int attempt = 0; attempt < 3_000; attempt++)
@@ -126,7 +132,12 @@ public sealed class ExpressionTests
     public void The_filter_of_an_index_takes_what_is_missing_or_fails_for_false(string text, bool accepts)
     {
         DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out _).ShouldBeTrue();
-        Value[] values = [.. filter!.Names.Select(name => name switch { "age" => Value.Of("17"u8.ToArray()), "name" => Value.Of("ada"u8.ToArray()), _ => Value.Missing })];
+        Value[] values = [.. filter!.Names.Select(name => name switch
+        {
+            "age" => Value.Of("17"u8.ToArray()),
+            "name" => Value.Of("ada"u8.ToArray()),
+            _ => Value.Missing
+        })];
         filter.Accepts(values).ShouldBe(accepts);
     }
 

@@ -5,7 +5,10 @@ using Row = System.Collections.Generic.Dictionary<string, object?>;
 
 namespace Torc.Tests.Search.Aggregates;
 
-/// <summary>Generated pipelines over several parts give what LINQ gives over a list.</summary>
+/// <summary>
+/// Runs random FT.AGGREGATE pipelines on an index of several parts (one for each shard), and compares the results with
+/// a LINQ model.
+/// </summary>
 public sealed class PlainProgramTests
 {
     private const int Queries = 120;
@@ -22,7 +25,14 @@ public sealed class PlainProgramTests
         var documents = new List<Row>();
         for (int number = 0; number < 120; number++)
         {
-            var row = new Row { ["price"] = (double)random.Between(-20, 80), ["count"] = (double)random.Below(4), ["shop"] = $"s{random.Below(6)}", ["city"] = $"c{random.Below(3)}", ["note"] = $"n{random.Below(20)}" };
+            var row = new Row
+            {
+                ["price"] = (double)random.Between(-20, 80),
+                ["count"] = (double)random.Below(4),
+                ["shop"] = $"s{random.Below(6)}",
+                ["city"] = $"c{random.Below(3)}",
+                ["note"] = $"n{random.Below(20)}"
+            };
             if (random.Chance(0.3))
                 row.Remove(((string[])["count", "shop", "city", "note"])[random.Below(4)]);
             bench.Put($"k{number}", [.. row.SelectMany(pair => (string[])[pair.Key, Show(pair.Value)])]);
@@ -52,7 +62,9 @@ public sealed class PlainProgramTests
         _ => (string)value,
     };
 
-    /// <summary>Draws a pipeline, and runs each step as it is drawn.</summary>
+    /// <summary>
+    /// Generates a random pipeline, and computes its expected rows by applying each step as it is generated.
+    /// </summary>
     private sealed class PlainProgram
     {
         private readonly SeededRandom _random;
@@ -94,8 +106,11 @@ public sealed class PlainProgramTests
             _ => string.CompareOrdinal((string)left, (string)right) * (isDescending ? -1 : 1),
         };
 
-        private static List<Row> Sorted(IEnumerable<Row> rows, IEnumerable<(string Name, bool IsDescending)> keys) => [.. rows.Order(Comparer<Row>.Create((left, right) =>
-            keys.Select(key => Compare(left.GetValueOrDefault(key.Name), right.GetValueOrDefault(key.Name), key.IsDescending)).FirstOrDefault(order => order != 0)))];
+        private static List<Row> Sorted(IEnumerable<Row> rows, IEnumerable<(string Name, bool IsDescending)> keys) =>
+            [.. rows.Order(Comparer<Row>.Create((left, right) => keys
+                .Select(key =>
+                    Compare(left.GetValueOrDefault(key.Name), right.GetValueOrDefault(key.Name), key.IsDescending))
+                .FirstOrDefault(order => order != 0)))];
 
         private string Pick(IEnumerable<string> names) => names.ElementAt(_random.Below(names.Count()));
 
@@ -137,8 +152,14 @@ public sealed class PlainProgramTests
             string[] properties = [.. Enumerable.Range(0, _random.Below(3)).Select(_ => Any()).Distinct()];
             string counted = $"x{_names++}";
             Line += $" GROUPBY {properties.Length} {string.Join(' ', properties.Select(name => "@" + name))} REDUCE COUNT 0 AS {counted}";
-            List<Row>[] groups = [.. Rows.GroupBy(row => string.Join(' ', properties.Select(name => Show(row.GetValueOrDefault(name))))).Select(group => group.ToList())];
-            Rows = [.. groups.Select(group => new Row(properties.ToDictionary(name => name, name => group[0].GetValueOrDefault(name))) { [counted] = (double)group.Count })];
+            List<Row>[] groups = [.. Rows
+                .GroupBy(row => string.Join(' ', properties.Select(name => Show(row.GetValueOrDefault(name)))))
+                .Select(group => group.ToList())];
+            Rows = [.. groups.Select(group =>
+                new Row(properties.ToDictionary(name => name, name => group[0].GetValueOrDefault(name)))
+                {
+                    [counted] = (double)group.Count
+                })];
             for (int left = _random.Below(4); left > 0; left--)
             {
                 (string words, Func<List<Row>, object?> reduce) = Reducer();
@@ -162,7 +183,9 @@ public sealed class PlainProgramTests
                 1 => ($"AVG 1 @{number}", rows => Numbers(rows).DefaultIfEmpty(double.NaN).Average()),
                 2 => ($"MIN 1 @{number}", rows => Numbers(rows).DefaultIfEmpty(double.PositiveInfinity).Min()),
                 3 => ($"MAX 1 @{number}", rows => Numbers(rows).DefaultIfEmpty(double.NegativeInfinity).Max()),
-                4 => ($"STDDEV 1 @{number}", rows => Numbers(rows) is { Length: > 1 } all ? Math.Sqrt(all.Sum(one => Math.Pow(one - all.Average(), 2)) / (all.Length - 1)) : 0.0),
+                4 => ($"STDDEV 1 @{number}", rows => Numbers(rows) is { Length: > 1 } all
+                    ? Math.Sqrt(all.Sum(one => Math.Pow(one - all.Average(), 2)) / (all.Length - 1))
+                    : 0.0),
                 5 => ($"QUANTILE 2 @{number} 0.75", rows => Numbers(rows) is { Length: > 0 } all ? all[(int)Math.Ceiling(0.75 * all.Length) - 1] : double.NaN),
                 6 => ($"COUNT_DISTINCT 1 @{any}", rows => (double)Distinct(rows).Count),
                 7 => ($"COUNT_DISTINCTISH 1 @{any}", rows => (double)Distinct(rows).Count),

@@ -6,7 +6,10 @@ using Torc.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>On a single node, a transaction meets a key that another transaction holds.</summary>
+/// <summary>
+/// Tests a transaction that needs a key held by another transaction, on a single node. A hold makes other requests for
+/// the key wait in a queue (the key's gate) at its coordinator.
+/// </summary>
 public sealed class HeldKeyTests
 {
     private LoopCluster _cluster = new(1, shards: 1);
@@ -88,7 +91,9 @@ public sealed class HeldKeyTests
 
     private ulong RunLockCommand(string command) => RunLockCommand(_cluster[0], command, "a");
 
-    /// <summary>Acts as another client's transaction on a key, and returns the key's gate.</summary>
+    /// <summary>
+    /// Takes, extends or releases a hold as another client's transaction would. Returns the ID of the key's queue.
+    /// </summary>
     internal static ulong RunLockCommand(LoopNode node, string command, string key)
     {
         var request = new Request

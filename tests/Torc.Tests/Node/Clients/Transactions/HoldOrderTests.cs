@@ -6,12 +6,15 @@ using Torc.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Transactions at write level ALL, which always take holds, on nodes with different numbers of shards.</summary>
+/// <summary>
+/// Tests that transactions take holds (locks at a key's coordinator) in a deadlock-free order, even if nodes have
+/// different numbers of shards. At write level ALL, transactions always take holds.
+/// </summary>
 public sealed class HoldOrderTests
 {
     private const int Nodes = 3, Rounds = 30;
 
-    /// <summary>Less than a waiting hold's patience, so only the order of holds prevents deadlocks.</summary>
+    /// <summary>Shorter than the timeout of a waiting hold, so that a timeout cannot break a deadlock.</summary>
     private const int ElapsedMsMax = 400;
 
     [Theory]
@@ -42,7 +45,9 @@ public sealed class HoldOrderTests
             cluster[0].Call("INCRBY", $"k{key}", "0").ShouldBe($":{counts[key]}");
     }
 
-    /// <summary>On a node of an earlier release, the holder might be waiting for the first key.</summary>
+    /// <summary>
+    /// The holder might run on an earlier release that orders holds differently, and be waiting for the first key.
+    /// </summary>
     [Fact]
     public void A_transaction_releases_its_keys_while_the_holder_of_its_next_key_stands_still()
     {

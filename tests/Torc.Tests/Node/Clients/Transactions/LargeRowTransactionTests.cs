@@ -5,13 +5,15 @@ using Torc.Tests.Commands;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Transactions, scripts and commands that wait, on rows that are kept in pages.</summary>
+/// <summary>Tests transactions, scripts and blocking commands on large rows, which are stored in pages.</summary>
 public sealed class LargeRowTransactionTests
 {
     private const int Elements = 20_000;
     private const string Drain = "local n = 0 while n < tonumber(ARGV[1]) and redis.call('RPOP', KEYS[1]) do n = n + 1 end return n";
 
-    /// <summary>With two partitions most transactions change several keys of one.</summary>
+    /// <summary>
+    /// The cluster has two partitions, so most transactions write several keys of the same partition.
+    /// </summary>
     [Theory]
     [InlineData(1, StorageMode.Memory)]
     [InlineData(1, StorageMode.Log)]
@@ -19,7 +21,8 @@ public sealed class LargeRowTransactionTests
     public void Transactions_answer_as_on_rows_in_one_piece(int nodes, StorageMode mode)
     {
         var random = new SeededRandom((ulong)nodes + (ulong)mode);
-        LoopCluster large = LargeCollectionTests.Make(nodes, mode, new LargeCollections(rowBytesMin: 300)), small = LargeCollectionTests.Make(nodes, mode, null);
+        LoopCluster large = LargeCollectionTests.Make(nodes, mode, new LargeCollections(rowBytesMin: 300)),
+            small = LargeCollectionTests.Make(nodes, mode, null);
         for (int step = 0; step < 4_000;)
         {
             int at = random.Below(nodes);
@@ -39,7 +42,8 @@ public sealed class LargeRowTransactionTests
     public void Little_travels_and_little_is_logged(string reply, params string[] command)
     {
         (LoopCluster cluster, int coordinator, _) = WithQueue(nodes: 4);
-        int client = Enumerable.Range(0, 4).Single(node => cluster[0].ReplicasOf("{t}q").All(replica => replica != node)); // one with a copy could read that
+        // Connect to a node that is not a replica, because a replica could read the list locally.
+        int client = Enumerable.Range(0, 4).Single(node => cluster[0].ReplicasOf("{t}q").All(replica => replica != node));
         ShardStore store = cluster[coordinator].Node.Shards[0].Store;
         long sent = cluster.BytesSent, logged = store.Statistics.AppendedBytesTotal;
 
@@ -54,7 +58,7 @@ public sealed class LargeRowTransactionTests
     {
         (LoopCluster cluster, _, _) = WithQueue(nodes: 4);
         int client = Enumerable.Range(0, 4).Single(node => !cluster[0].ReplicasOf("{t}q").Contains((ushort)node));
-        cluster[client].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that it takes holds
+        cluster[client].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that the script locks its keys
         long sent = cluster.BytesSent;
         cluster[client].CallPatiently("EVAL", Drain, "1", "{t}q", "300").ShouldBe(":300");
         long listBytes = Enumerable.Range(0, Elements).Sum(static element => $"e{element}".Length + 1);
@@ -66,12 +70,16 @@ public sealed class LargeRowTransactionTests
     public void A_script_that_flushes_another_database_keeps_what_it_changed()
     {
         (LoopCluster cluster, _, int client) = WithQueue();
-        const string Script = "local e = redis.call('RPOP', KEYS[1]) redis.call('SELECT', 1) redis.call('SET', 'k', 1) redis.call('FLUSHDB') redis.call('SET', 'k', e) return e";
+        const string Script = "local e = redis.call('RPOP', KEYS[1]) redis.call('SELECT', 1) redis.call('SET', 'k', 1) "
+            + "redis.call('FLUSHDB') redis.call('SET', 'k', e) return e";
         cluster[client].CallPatiently("EVAL", Script, "1", "{t}q").ShouldBe("$6 e19999");
         cluster[client].CallPatiently("LLEN", "{t}q").ShouldBe($":{Elements - 1}");
     }
 
-    /// <summary>The coordinator dies at any moment, also when the third copy has missed the change before.</summary>
+    /// <summary>
+    /// Kills the coordinator at each step of the move, optionally after the third replica has missed the previous
+    /// write.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -100,9 +108,13 @@ public sealed class LargeRowTransactionTests
 
     private static (LoopCluster Cluster, int Coordinator, int Client) WithQueue(int nodes = 3)
     {
-        var cluster = new LoopCluster(nodes, partitions: 4, shards: 1, storage: new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections() });
+        var cluster = new LoopCluster(
+            nodes, partitions: 4, shards: 1,
+            storage: new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections() });
         int coordinator = cluster[0].ReplicasOf("{t}q")[0];
-        cluster[coordinator].CallPatiently(["RPUSH", "{t}q", .. Enumerable.Range(0, Elements).Select(static element => $"e{element}")]).ShouldBe($":{Elements}");
+        cluster[coordinator]
+            .CallPatiently(["RPUSH", "{t}q", .. Enumerable.Range(0, Elements).Select(static element => $"e{element}")])
+            .ShouldBe($":{Elements}");
         return (cluster, coordinator, (coordinator + 1) % nodes);
     }
 

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Scripts that call so many commands that others would have to wait for them.</summary>
+/// <summary>Tests that a script that calls many commands pauses, so that it does not starve other clients.</summary>
 public sealed class LongScriptTests
 {
     [Fact]
@@ -10,13 +10,16 @@ public sealed class LongScriptTests
         Pauses("redis.call('APPEND', KEYS[1], string.rep('x', 2000))", 60).ShouldBeGreaterThanOrEqualTo(5, "commands on a large value");
     }
 
-    /// <summary>How much more often than a script with one command it lets others go first.</summary>
+    /// <summary>
+    /// Returns how many more steps the script takes than a script with one command, as a measure of its pauses.
+    /// </summary>
     private static int Pauses(string command, int times) => Steps(command, times) - Steps(command, 1);
 
     private static int Steps(string command, int times)
     {
         var cluster = new LoopCluster(3);
-        // A turn is asked for at the coordinator of the empty key: through another node it is a frame that can be counted.
+        // A script pauses by sending a request to the coordinator of the empty key. Run it on another node, so that
+        // each pause is a message that the test can count.
         LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
         string reply = node.Send("EVAL", $"for call = 1, {times} do {command} end return redis.call('STRLEN', KEYS[1]) > 0", "1", "key");
         int steps = 0;

@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Commands in a script that no unit can answer by its rows: about all keys, and about subscribers.</summary>
+/// <summary>
+/// Tests commands that a script or transaction cannot answer from its own keys: those about the whole database (DBSIZE,
+/// KEYS, SCAN) and those about subscribers.
+/// </summary>
 public sealed class OutsideAnswerTests
 {
     private const string Changes = "redis.call('SET', 'new', 1) redis.call('DEL', 'old') redis.call('SADD', 'set', 1) redis.call('DEL', 'set') ";
@@ -53,11 +56,14 @@ public sealed class OutsideAnswerTests
         _cluster[1].Call("GET", "k").ShouldBe("$1 2");
     }
 
-    /// <summary>Redis tells it in place of the reply, and runs the others.</summary>
+    /// <summary>
+    /// As in Redis, the error takes the place of the command's reply, and the other commands still run.
+    /// </summary>
     [Fact]
     public void Shard_channels_are_not_subscribed_to_in_a_transaction()
     {
-        _cluster[0].CallTogether("MULTI", "SSUBSCRIBE news", "SET k 1", "EXEC").ShouldBe("+OK +QUEUED +QUEUED *2 -ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client +OK");
+        _cluster[0].CallTogether("MULTI", "SSUBSCRIBE news", "SET k 1", "EXEC")
+            .ShouldBe("+OK +QUEUED +QUEUED *2 -ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client +OK");
         _cluster[1].Call("PUBSUB", "SHARDNUMSUB", "news").ShouldBe("*2 $4 news :0");
     }
 }

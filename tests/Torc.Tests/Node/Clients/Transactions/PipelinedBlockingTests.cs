@@ -115,7 +115,7 @@ public sealed class PipelinedBlockingTests
     {
         var cluster = new LoopCluster(3, shards: 1);
         cluster[0].Call("RPUSH", "q", "a", "b", "c").ShouldBe(":3");
-        cluster[0].ReceiveFromOther("BLPOP q 0\r\n"u8); // its commit keeps the key until the cluster runs
+        cluster[0].ReceiveFromOther("BLPOP q 0\r\n"u8); // its commit locks the key until messages are delivered
         Send(cluster[0], "BLPOP q 0", "BLPOP q 0");
 
         cluster[0].Reconnect();

@@ -7,7 +7,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>WATCH while commands that change nothing find a lagging replica, and write the row again.</summary>
+/// <summary>
+/// Tests WATCH when a command that changes nothing finds a stale replica, and rewrites the row with a new version. A
+/// rewrite mark in the row records the version of the last real change, so that EXEC need not abort.
+/// </summary>
 public sealed class RewrittenWatchTests
 {
     private const string Read = "TORC.CONSISTENCY WRITE ALL|MULTI|GET a|GET b|EXEC";

@@ -113,7 +113,10 @@ public sealed class ScriptFlushTests
         flushes.ShouldBeGreaterThan(0);
     }
 
-    /// <summary>Only node 0 has the write of b, and the transactions of node 1's client take holds.</summary>
+    /// <summary>
+    /// Creates a cluster in which only node 0 has the write of b. Node 1's client uses a write level at which
+    /// transactions lock their keys before they run.
+    /// </summary>
     private static Stage WithIncompleteWrite(int[] cast)
     {
         var stage = new Stage(cast);

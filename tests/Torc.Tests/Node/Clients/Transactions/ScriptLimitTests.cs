@@ -11,7 +11,9 @@ public sealed class ScriptLimitTests
 {
     private const string Allocates = "return #string.rep(string.rep('x', 2^10), 2^11)";
 
-    /// <summary>With short slices, it pauses 1,000 times between reading and writing its keys.</summary>
+    /// <summary>
+    /// A script that, with short time slices, pauses 1,000 times between reading and writing its keys.
+    /// </summary>
     private const string Slow = "local n = redis.call('GET', KEYS[1]) + 1 for i = 1, 1.5e6 do end "
         + "redis.call('MSET', KEYS[1], n, KEYS[2], n) return n";
 
@@ -42,7 +44,7 @@ public sealed class ScriptLimitTests
         cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
     }
 
-    /// <summary>Each of these takes a fraction of a second.</summary>
+    /// <summary>Each of these scripts takes only a fraction of a second.</summary>
     [Theory]
     [InlineData("for i = 1, 45000 do redis.call('GETBIT', KEYS[1], i) end")]
     [InlineData("local s = string.rep('x', 1e6) for i = 1, 2e5 do s:byte(i) end")]
@@ -50,7 +52,9 @@ public sealed class ScriptLimitTests
     public void The_default_limit_allows_many_cheap_calls_on_a_large_value(string body)
     {
         var cluster = new LoopCluster(3, storage: new() { SegmentBytes = 8 << 20, Mode = StorageMode.Memory });
-        int node = cluster[0].ReplicasOf("")[1]; // LoopNode would recurse for each pause that it answers itself
+        // A script pauses through the coordinator of the empty key. Use another node, because LoopNode would recurse
+        // for each pause that it answers itself.
+        int node = cluster[0].ReplicasOf("")[1];
         cluster.Ask(node, "SET", "bits", new string('x', 1_000_000)).ShouldBe("+OK");
         cluster.Ask(node, "EVAL", $"{body} return 1", "1", "bits").ShouldBe(":1");
     }
@@ -133,7 +137,10 @@ public sealed class ScriptLimitTests
         node.Node.Scripts.Running.TryKill(isFunctionKill: false).ShouldBeNull();
     }
 
-    /// <summary>The node does not coordinate the empty key, so each pause of the script is a round trip.</summary>
+    /// <summary>
+    /// Starts the slow script. A script pauses by sending a request to the coordinator of the empty key. The chosen
+    /// node is not that coordinator, so each pause is a round trip.
+    /// </summary>
     private static (LoopCluster Cluster, LoopNode Node) StartSlow(int replicas)
     {
         NodeOptions shortSlices = With(new ScriptLimits { StepsInSlice = 1_000 });

@@ -1,6 +1,8 @@
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>WATCH with a queue that an index query splits.</summary>
+/// <summary>
+/// Tests WATCH when the MULTI block contains an index query, which makes EXEC run the block in several parts.
+/// </summary>
 public sealed class SplitWatchTests
 {
     private const string Query = "TS.MGET FILTER room=hall";

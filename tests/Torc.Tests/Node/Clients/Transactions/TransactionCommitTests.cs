@@ -1,6 +1,8 @@
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>A unit over partitions of two coordinators, of which one dies at any moment. Nobody else wants its keys.</summary>
+/// <summary>
+/// Runs an uncontended transaction on the partitions of two coordinators, and kills one of them at each step in turn.
+/// </summary>
 public sealed class TransactionCommitTests
 {
     private const int StepsMax = 16;

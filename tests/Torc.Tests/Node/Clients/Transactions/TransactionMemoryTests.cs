@@ -64,7 +64,8 @@ public sealed class TransactionMemoryTests
         foreach (string key in Keys)
             cluster.Ask(0, [command, key, .. arguments, $"\"{Value[..10_000]}\""]).ShouldNotStartWith("-");
         cluster[0].Node.TransactionMemory.BytesMax = 4_000_000;
-        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("+OK"); // so they take holds
+        // At level ALL, the commands lock their keys instead of running optimistically.
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("+OK");
 
         cluster.Ask(0, ["EXISTS", .. Keys]).ShouldBe(":200");
         cluster.Ask(0, ["MSET", .. Keys[..100].SelectMany(static key => new[] { key, "new" })]).ShouldBe("+OK");

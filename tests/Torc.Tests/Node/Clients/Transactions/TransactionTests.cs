@@ -2,12 +2,15 @@ using Torc.Base;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Units of commands of several clients at once.</summary>
+/// <summary>Tests concurrent transactions of several clients.</summary>
 public sealed class TransactionTests
 {
     private const int Accounts = 5, Balance = 100;
 
-    /// <summary>Clients of all nodes move money between accounts that lie anywhere; each sees all of it at any time.</summary>
+    /// <summary>
+    /// Clients on all nodes transfer money between accounts in arbitrary partitions. Every read must see the same
+    /// total.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -55,7 +58,6 @@ public sealed class TransactionTests
         Sum(cluster[1].Call(["MGET", .. accounts])).ShouldBe(Accounts * Balance);
     }
 
-    /// <summary>Who gave up its connection holds nothing.</summary>
     [Fact]
     public void A_client_that_leaves_within_a_unit_keeps_nobody_waiting()
     {
@@ -76,12 +78,16 @@ public sealed class TransactionTests
         }
     }
 
-    /// <summary>The coordinator of the first key would let it go by time, while the change of the second one is on its way.</summary>
+    /// <summary>
+    /// The lock at the first key's coordinator can expire while the write of the second key is still in flight.
+    /// </summary>
     [Fact]
     public void A_unit_that_takes_longer_than_keys_are_held_is_made_whole()
     {
         var cluster = new LoopCluster(3);
-        string[] keys = [.. Enumerable.Range(0, 2).Select(node => Enumerable.Range(0, 100).Select(static key => $"key{key}").First(key => cluster[2].ReplicasOf(key)[0] == node))];
+        string[] keys = [.. Enumerable.Range(0, 2).Select(node =>
+            Enumerable.Range(0, 100).Select(static key => $"key{key}")
+            .First(key => cluster[2].ReplicasOf(key)[0] == node))];
         cluster[2].Send("MULTI").ShouldBe("+OK");
         cluster[2].Send("INCR", keys[0]).ShouldBe("+QUEUED");
         cluster[2].Send("INCR", keys[1]).ShouldBe("+QUEUED");
@@ -123,7 +129,10 @@ public sealed class TransactionTests
         cluster[0].Call("GET", "k").ShouldBe("$1 2");
     }
 
-    /// <summary>Two nodes that do not see each other take themselves for the coordinator. One changes both keys between the other's looks at them.</summary>
+    /// <summary>
+    /// Two nodes that cannot reach each other both act as the coordinator. One writes both keys between the other's two
+    /// reads.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -134,7 +143,8 @@ public sealed class TransactionTests
     public void A_unit_that_reads_sees_one_moment(int steps)
     {
         var cluster = new LoopCluster(3, shards: 1);
-        string tag = Enumerable.Range(0, 100).Select(static tag => $"{{{tag}}}").First(tag => cluster[0].ReplicasOf(tag).SequenceEqual(new ushort[] { 0, 1, 2 }));
+        string tag = Enumerable.Range(0, 100).Select(static tag => $"{{{tag}}}")
+            .First(tag => cluster[0].ReplicasOf(tag).SequenceEqual(new ushort[] { 0, 1, 2 }));
         cluster[0].Call("MSET", tag + "a", "1", tag + "b", "1").ShouldBe("+OK");
         cluster.Cut(0, 1);
         cluster.Cut(1, 0);
@@ -160,7 +170,9 @@ public sealed class TransactionTests
     public void A_WATCH_that_timed_out_aborts_only_the_next_EXEC()
     {
         var cluster = new LoopCluster(3);
-        string[] keys = [.. Enumerable.Range(0, 2).Select(node => Enumerable.Range(0, 100).Select(static key => $"key{key}").First(key => cluster[2].ReplicasOf(key)[0] == node))];
+        string[] keys = [.. Enumerable.Range(0, 2).Select(node =>
+            Enumerable.Range(0, 100).Select(static key => $"key{key}")
+            .First(key => cluster[2].ReplicasOf(key)[0] == node))];
         cluster[0].Call("WATCH", keys[0]).ShouldBe("+OK");
         cluster[0].Call("UNWATCH").ShouldBe("+OK");
         cluster.Cut(0, 1);
@@ -176,7 +188,10 @@ public sealed class TransactionTests
         cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED *1 +PONG");
     }
 
-    /// <summary>Scripts name keys as they go, in any order. No time passes here that would end it if two waited for each other.</summary>
+    /// <summary>
+    /// The scripts access undeclared keys in random order. No time passes in this test, so a timeout cannot break a
+    /// deadlock.
+    /// </summary>
     [Theory]
     [InlineData(1, 1)]
     [InlineData(3, 1)]
@@ -207,5 +222,6 @@ public sealed class TransactionTests
     }
 
     private static int Sum(string reply) =>
-        reply.Split(' ').Where(static line => line.Length > 0 && line[0] is not ('*' or '$')).Sum(static line => int.Parse(line, System.Globalization.CultureInfo.InvariantCulture));
+        reply.Split(' ').Where(static line => line.Length > 0 && line[0] is not ('*' or '$'))
+            .Sum(static line => int.Parse(line, System.Globalization.CultureInfo.InvariantCulture));
 }

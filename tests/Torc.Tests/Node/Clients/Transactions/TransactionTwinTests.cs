@@ -3,27 +3,38 @@ using Torc.Base;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Commands between MULTI and EXEC do what the same ones do that are sent one by one: the same replies, and the same rows in the end.</summary>
+/// <summary>
+/// Checks that commands between MULTI and EXEC give the same replies and leave the same data as when they are sent one
+/// by one.
+/// </summary>
 public sealed class TransactionTwinTests
 {
     private const int Rounds = 12, CommandsMax = 12;
 
-    /// <summary>k and l are keys, e is an element, n a number.</summary>
+    /// <summary>Command templates, in which k and l stand for keys, e for an element, and n for a number.</summary>
     private static readonly string[] Commands =
     [
         "SET k n", "SET k e", "SET k n NX", "SET k e EX 100", "GET k", "GETDEL k", "GETSET k n", "APPEND k e", "INCR k", "INCRBYFLOAT k 0.5", "SETRANGE k n e",
-        "DEL k l", "EXISTS k l", "MSET k n l e", "MSETNX k n l e", "MGET k l", "RENAME k l", "RENAMENX k l", "COPY k l", "COPY k l REPLACE", "EXPIRE k 50", "PERSIST k", "TTL k", "TYPE k",
-        "RPUSH k e n", "LPUSH k e", "LPOP k", "RPOP k 2", "LRANGE k 0 -1", "LMOVE k l LEFT RIGHT", "LREM k 0 e", "LTRIM k 0 1", "LINSERT k BEFORE e n", "LMPOP 2 k l RIGHT",
+        "DEL k l", "EXISTS k l", "MSET k n l e", "MSETNX k n l e", "MGET k l", "RENAME k l", "RENAMENX k l",
+        "COPY k l", "COPY k l REPLACE", "EXPIRE k 50", "PERSIST k", "TTL k", "TYPE k",
+        "RPUSH k e n", "LPUSH k e", "LPOP k", "RPOP k 2", "LRANGE k 0 -1", "LMOVE k l LEFT RIGHT", "LREM k 0 e",
+        "LTRIM k 0 1", "LINSERT k BEFORE e n", "LMPOP 2 k l RIGHT",
         "SADD k e n", "SREM k e", "SMEMBERS k", "SMOVE k l e", "SUNIONSTORE k k l", "SINTER k l", "SDIFFSTORE l k l", "SORT k ALPHA",
-        "HSET k e n", "HDEL k e", "HINCRBY k e n", "HGETALL k", "ZADD k n e", "ZINCRBY k n e", "ZREM k e", "ZRANGE k 0 -1 WITHSCORES", "ZUNIONSTORE k 2 k l", "ZPOPMIN k",
+        "HSET k e n", "HDEL k e", "HINCRBY k e n", "HGETALL k",
+        "ZADD k n e", "ZINCRBY k n e", "ZREM k e", "ZRANGE k 0 -1 WITHSCORES", "ZUNIONSTORE k 2 k l", "ZPOPMIN k",
         "SET k n IFEQ n", "SET k e IFNE n GET", "DELEX k IFEQ e", "DIGEST k", "MSETEX 2 k n l e", "MSETEX 2 k n l e NX EX 100", "MSETEX 2 k n l e XX KEEPTTL",
         "SETBIT k n 1", "BITCOUNT k", "BITPOS k 0", "BITOP XOR k k l", "BITOP NOT l k", "BITFIELD k INCRBY u4 n 5 GET u4 n",
         "PFADD k e n", "PFCOUNT k l", "PFMERGE k l",
-        "GEOADD k n n e", "GEOSEARCH k FROMMEMBER e BYRADIUS 300 km WITHDIST", "GEORADIUS k n n 300 km STORE l", "GEOSEARCHSTORE k l FROMLONLAT n n BYBOX 500 500 km STOREDIST",
+        "GEOADD k n n e", "GEOSEARCH k FROMMEMBER e BYRADIUS 300 km WITHDIST", "GEORADIUS k n n 300 km STORE l",
+        "GEOSEARCHSTORE k l FROMLONLAT n n BYBOX 500 500 km STOREDIST",
         "XADD k 1-* e n", "XLEN k", "XRANGE k - +", "XTRIM k MAXLEN 1", "EVAL redis.call('incr',KEYS[1]);return{redis.call('get',KEYS[1]),KEYS[2]} 2 k l",
     ];
 
-    private static readonly string[] Readings = ["GET k", "LRANGE k 0 -1", "SMEMBERS k", "HGETALL k", "ZRANGE k 0 -1 WITHSCORES", "XRANGE k - +", "PEXPIRETIME k"];
+    private static readonly string[] Readings =
+    [
+        "GET k", "LRANGE k 0 -1", "SMEMBERS k", "HGETALL k", "ZRANGE k 0 -1 WITHSCORES", "XRANGE k - +",
+        "PEXPIRETIME k"
+    ];
 
     [Theory]
     [InlineData(1, "{t}")]

@@ -6,6 +6,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
+/// <summary>
+/// Tests the driver, the voter that advances a topology change by proposing each next cluster map. A node's birth is
+/// the random ID of its data directory, so it changes when the node is wiped.
+/// </summary>
 public class ChangeDriverTests
 {
     private const int CopiesMax = 2;
@@ -30,7 +34,7 @@ public class ChangeDriverTests
         map.Voters.ShouldNotContain((ushort)3);
         _world.Dead.Add(1);
         _world.Dead.Add(2);
-        ChangeDriver.IsDriver(map, 3, _world).ShouldBeFalse("it is no voter");
+        ChangeDriver.IsDriver(map, 3, _world).ShouldBeFalse("node 3 is not a voter");
     }
 
     [Fact]
@@ -53,7 +57,8 @@ public class ChangeDriverTests
         ClusterMap map = ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
         for (; map.Nodes.Count == 6; map = Next(map).ShouldNotBeNull())
         {
-            // Nodes that hold nothing leave without a move, and so without the map that gives their votes away.
+            // Make the leaving nodes voters once their data has moved. A node without replicas leaves without a move,
+            // so no earlier map has replaced it as a voter.
             bool haveMoved = Enumerable.Range(0, map.PartitionCount).All(partition => map.MoveOf(partition) is null);
             before = map = haveMoved && before.Voters is not [0, 4, 5] ? ChangeSteps.Vote(map, [0, 4, 5]) : map;
             _world.Epoch = map.Epoch;
@@ -116,14 +121,16 @@ public class ChangeDriverTests
         _world.Silent.Clear();
         _world.Dead.Add(0);
         _world.Dead.Add(1);
-        Next(map).ShouldBeNull("each new set would have one node that lives");
+        Next(map).ShouldBeNull("each new replica set would have only one live node");
         map.IsChanging.ShouldBeTrue();
     }
 
     [Fact]
     public void A_move_whose_new_set_lost_its_majority_is_put_off_until_it_has_one()
     {
-        ClusterMap begun = ChangeDriver.Next(ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).First!, _world, 16, mayPutOff: false)!;
+        ClusterMap begun = ChangeDriver.Next(
+            ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).First!,
+            _world, 16, mayPutOff: false)!;
         _world.Epoch = begun.Epoch;
         _world.IsWhole = false;
         int moved = Enumerable.Range(0, 16).First(begun.IsPending);
@@ -131,11 +138,11 @@ public class ChangeDriverTests
         _world.Dead.Add(set[0]);
         Next(begun).ShouldBeNull("two of three are enough");
         _world.Dead.Add(set[1]);
-        ChangeDriver.Next(begun, _world, CopiesMax, mayPutOff: false).ShouldBeNull("it may pass");
+        ChangeDriver.Next(begun, _world, CopiesMax, mayPutOff: false).ShouldBeNull("the outage may be brief");
         ClusterMap putOff = Next(begun)!;
         putOff.IsPending(moved).ShouldBeFalse();
         putOff.MoveOf(moved)!.Stage.ShouldBe(MoveStage.Planned);
-        putOff.EpochOf(moved).ShouldBe(putOff.Epoch, "what counted by the new set as well begins again");
+        putOff.EpochOf(moved).ShouldBe(putOff.Epoch, "requests that also needed the new replica set must restart");
         Next(putOff)?.IsPending(moved).ShouldBeFalse();
         _world.Dead.Clear();
         Next(putOff)!.IsPending(moved).ShouldBeTrue();
@@ -197,22 +204,22 @@ public class ChangeDriverTests
     {
         ClusterMap old = OfLevel(ClusterLevel.Oldest);
         _world.Levels[1] = ClusterLevel.Oldest;
-        Next(old).ShouldBeNull("node 1 runs the version before");
+        Next(old).ShouldBeNull("node 1 runs the previous version");
         _world.Levels[1] = 0;
-        Next(old).ShouldBeNull("node 1 has not told");
+        Next(old).ShouldBeNull("node 1 has not reported its level");
         _world.Levels[1] = ClusterLevel.Newest;
         ClusterMap raised = Next(old)!;
         (raised.Level, raised.Epoch).ShouldBe((ClusterLevel.Newest, old.Epoch + 1));
-        raised.EpochOf(0).ShouldBe(old.EpochOf(0), "no request has to begin again");
+        raised.EpochOf(0).ShouldBe(old.EpochOf(0), "no request has to restart");
         _world.Levels[2] = ClusterLevel.Oldest;
-        Next(raised).ShouldBeNull("it never goes down");
+        Next(raised).ShouldBeNull("the level never goes down");
     }
 
     [Fact]
     public void A_dead_member_that_is_to_go_does_not_hold_the_level()
     {
         ClusterMap removing = ChangePlanner.Plan(OfLevel(ClusterLevel.Oldest), new ChangeRequest.Remove([3])).First!;
-        removing.NodeOf(3)!.State.ShouldBe(NodeState.Leaving, "maps of that level know none that is gone");
+        removing.NodeOf(3)!.State.ShouldBe(NodeState.Leaving, "maps at that level have no Gone state");
         _world.Levels[3] = 0;
         Next(removing)!.Level.ShouldBe(ClusterLevel.Oldest);
         _world.Dead.Add(3);
@@ -221,7 +228,7 @@ public class ChangeDriverTests
 
     private ClusterMap? Next(ClusterMap map) => ChangeDriver.Next(map, _world, CopiesMax, ChangeDriver.IsStuck(map, _world));
 
-    /// <summary>Nodes that all hold the newest map and are whole, unless told otherwise.</summary>
+    /// <summary>The status that the nodes report to the driver. By default, all are alive and in sync.</summary>
     private sealed class World : ChangeDriver.IReports
     {
         public ulong Epoch { get; set; } = 1;
@@ -230,7 +237,7 @@ public class ChangeDriverTests
 
         public HashSet<ushort> Dead { get; } = [];
 
-        /// <summary>Those that are not linked with the driver.</summary>
+        /// <summary>The nodes that have no link to the driver.</summary>
         public HashSet<ushort> Silent { get; } = [];
 
         public HashSet<ushort> KeepingHints { get; } = [];

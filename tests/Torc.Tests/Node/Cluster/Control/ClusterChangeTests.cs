@@ -6,6 +6,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
+/// <summary>
+/// Tests how the voters decide an operator's requests to change the cluster map. A node's birth is the random ID of its
+/// data directory, so it changes when the node is wiped.
+/// </summary>
 public class ClusterChangeTests
 {
     private static readonly KeyspaceSettings Strong = new(3, ConsistencyLevel.All, ConsistencyLevel.One);
@@ -114,7 +118,7 @@ public class ClusterChangeTests
         _cluster.Elapse(2_000);
         Ask(1, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(2_000);
-        MapOf(1).Voters.ShouldBe([1], "nobody who is down is called to vote by another change");
+        MapOf(1).Voters.ShouldBe([1], "a later change must not make a dead node a voter");
         Ask(1, new ChangeRequest.Remove([0, 2]));
         _cluster.Elapse(10_000);
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided, ReportOf(1).Text);
@@ -152,7 +156,7 @@ public class ClusterChangeTests
         Ask(1, new OperatorRequest.RecoverVoters([0, 2]));
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided, ReportOf(1).Text);
         _cluster.Elapse(10_000);
-        MapOf(1).NodeOf(2)!.Birth.ShouldBe(999UL, "it is let in again");
+        MapOf(1).NodeOf(2)!.Birth.ShouldBe(999UL, "the wiped node is readmitted");
     }
 
     [Fact]
@@ -163,7 +167,9 @@ public class ClusterChangeTests
         MapOf(1).Epoch.ShouldBe(1UL);
     }
 
-    /// <summary>Clients that look for the cluster go on to the next node when one is loading, and give up at other errors.</summary>
+    /// <summary>
+    /// During topology discovery, cluster clients try the next node after a LOADING error, but give up on other errors.
+    /// </summary>
     [Fact]
     public void A_node_that_left_sends_cluster_clients_on_to_another()
     {
@@ -192,7 +198,9 @@ public class ClusterChangeTests
         status.ShouldContain("changing :0");
         status.ShouldContain("this node was removed from the cluster");
         status.ShouldNotContain("cancel the change and remove the node");
-        foreach (string[] command in (string[][])[["TORC.CLUSTER", "CANCEL"], ["TORC.CLUSTER", "PLAN", "LEAVE", "1"], ["TORC.CLUSTER", "WEIGHT", "0", "50"], ["TORC.REPAIR", "START"]])
+        foreach (string[] command in (string[][])[
+            ["TORC.CLUSTER", "CANCEL"], ["TORC.CLUSTER", "PLAN", "LEAVE", "1"],
+            ["TORC.CLUSTER", "WEIGHT", "0", "50"], ["TORC.REPAIR", "START"]])
             _cluster[2].Call(command).ShouldStartWith("-UNAVAILABLE this node was removed from the cluster");
         Ask(2, new OperatorRequest.Cancel());
         ReportOf(2).State.ShouldBe(ClusterRequestState.Refused);

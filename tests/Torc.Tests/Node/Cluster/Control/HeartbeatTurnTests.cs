@@ -3,7 +3,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>All links are open, and a temporary link has its turn less often than a peer may be silent.</summary>
+/// <summary>
+/// Tests failure detection when heartbeats go round-robin over the temporary (on-demand) links. All links are open, so
+/// the interval between heartbeats on each temporary link is longer than the silence timeout.
+/// </summary>
 public sealed class HeartbeatTurnTests
 {
     private const ushort Nodes = 14, Voters = 5, Member = 9;

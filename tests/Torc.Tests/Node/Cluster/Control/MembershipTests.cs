@@ -7,7 +7,10 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>Members that come and go: maps are handed to one node as if they had just been decided, and gossip does the rest.</summary>
+/// <summary>
+/// Tests joining and removal. Each test gives one node a cluster map as if the voters had just decided it, and gossip
+/// spreads the map. A guest is a linked node that is not a member, and a birth is the random ID of a data directory.
+/// </summary>
 public class MembershipTests
 {
     [Fact]
@@ -54,7 +57,7 @@ public class MembershipTests
     [Fact]
     public void A_member_that_is_missed_is_dialled_by_those_of_higher_ids_too()
     {
-        // It may come back with a map of which nobody but itself is a member any more: then it knows nobody to dial.
+        // The member may return with a map so old that all its peers have left. It would then have no address to dial.
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 1);
         cluster[2].Node.Control.Targets.ShouldNotContain(static target => target.Node == 0);
         cluster.Kill(0);
@@ -115,7 +118,8 @@ public class MembershipTests
         cluster.Elapse(3_000);
         cluster[3].Node.View.Membership.ShouldBe(MembershipState.Member);
         cluster.Elapse(3_000);
-        cluster[3].Node.Control.Targets.Select(target => target.Node).ShouldBe([(ushort)0, (ushort)1, (ushort)2], "alone, it dials all that it knows");
+        cluster[3].Node.Control.Targets.Select(target => target.Node)
+            .ShouldBe([(ushort)0, (ushort)1, (ushort)2], "an isolated node dials all known members");
 
         cluster[0].Node.Control.Policy.IsGuest(cluster[3].Node.Control.Policy.Greet(1, 0, 1, default)).ShouldBeTrue();
         cluster.LinkGuest(3, 0);
@@ -132,14 +136,16 @@ public class MembershipTests
         Decide(cluster, 0, Without(MapOf(cluster, 0), 3));
         cluster.RestartEmpty(3, wiped: true);
         cluster.Kill(3);
-        cluster[3].Node.Control.Targets.ShouldBeEmpty("those with lower ids dial");
+        cluster[3].Node.Control.Targets.ShouldBeEmpty("the node with the lower ID dials");
         cluster.Elapse(6_000);
         cluster[3].Node.Control.Targets.Select(target => target.Node).ShouldBe([(ushort)0, (ushort)1, (ushort)2]);
         cluster.LinkGuest(3, 0);
         cluster.Elapse(1_000);
         cluster[3].Node.View.Membership.ShouldBe(MembershipState.Forming);
         cluster[3].Node.Control.FormationProblem.ShouldContain("--seeds");
-        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.PeerRefused && happened.Detail!.Contains("was removed", StringComparison.Ordinal));
+        cluster.Events.ShouldContain(happened =>
+            happened.Kind == NodeEventKind.PeerRefused
+            && happened.Detail!.Contains("was removed", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -155,7 +161,12 @@ public class MembershipTests
         cluster[joiner].Node.View.Membership.ShouldBe(MembershipState.Joining);
         cluster[joiner].Node.Control.SeenMap!.Nodes.Count.ShouldBe(3);
         cluster[joiner].Node.Control.Targets.ShouldBe(
-            [new LinkTarget(null, cluster.AddressOf(0)), new LinkTarget(1, cluster.AddressOf(1)), new LinkTarget(2, cluster.AddressOf(2))], "whichever member an operator asks knows it");
+            [
+                new LinkTarget(null, cluster.AddressOf(0)),
+                new LinkTarget(1, cluster.AddressOf(1)),
+                new LinkTarget(2, cluster.AddressOf(2))
+            ],
+            "the joiner dials every member, so that an operator can admit it through any of them");
         cluster[joiner].Call("GET", "k").ShouldStartWith("-UNAVAILABLE this node has not joined a cluster yet; add it with torc join");
         JoinCandidate candidate = cluster[0].Node.Control.Admissions.Candidates.ShouldHaveSingleItem();
         candidate.Node.Birth.ShouldBe(4711UL);
@@ -170,7 +181,7 @@ public class MembershipTests
         cluster[joiner].Node.View.Membership.ShouldBe(MembershipState.Member);
         cluster[joiner].Node.View.Self.ShouldBe((ushort)3);
         cluster[joiner].Node.Actor.NodeId.ShouldBe((ushort)3);
-        cluster.AreLinked(joiner, 0).ShouldBeFalse("the link of a node without id ends");
+        cluster.AreLinked(joiner, 0).ShouldBeFalse("the guest link closes once the node has an ID");
         cluster[0].Node.Control.Admissions.Candidates.ShouldBeEmpty();
         cluster[0].Node.Control.Targets.Select(target => target.Address).ShouldContain(cluster.AddressOf(joiner));
 
@@ -192,7 +203,7 @@ public class MembershipTests
         cluster[joiner].Node.Control.JoinProblem.ShouldContain("start it with --partitions 8");
         cluster[joiner].Node.View.Membership.ShouldBe(MembershipState.Joining);
         cluster.Elapse(30_000);
-        cluster[0].Node.View.Candidates.ShouldBeEmpty("nobody is to let it in");
+        cluster[0].Node.View.Candidates.ShouldBeEmpty("the node must not be offered for admission");
     }
 
     [Fact]
@@ -222,13 +233,15 @@ public class MembershipTests
         cluster.Elapse(5_000);
         for (int node = 0; node < 3; node++)
         {
-            MapOf(cluster, node).Epoch.ShouldBe(41UL, "twenty with one voter each, and each time the next one, by which all vote");
+            MapOf(cluster, node).Epoch.ShouldBe(41UL, "20 single-voter maps, each followed by one with all voters");
             foreach ((string key, string value) in acknowledged)
                 cluster[node].Call("GET", key).ShouldBe($"${value.Length} {value}");
         }
     }
 
-    /// <summary>The newest map of all with other voters and another default level, its replicas as before.</summary>
+    /// <summary>
+    /// Returns a successor of the newest map, with a random single voter and read level but the same replicas.
+    /// </summary>
     private static ClusterMap NextOf(LoopCluster cluster, Torc.Base.SeededRandom random)
     {
         ClusterMap newest = Enumerable.Range(0, 3).Select(node => MapOf(cluster, node)).MaxBy(map => map.Epoch)!;
@@ -265,13 +278,17 @@ public class MembershipTests
 
     private static ClusterMap MapOf(LoopCluster cluster, int node) => cluster[node].Node.View.Map!;
 
-    /// <summary>The map is handed to the host to be made durable, which says nothing of it until <see cref="Decide"/>.</summary>
+    /// <summary>
+    /// Makes a node start saving a newer map. The save does not complete until the test calls <see cref="Decide"/>.
+    /// </summary>
     private static ClusterMap BeginToTakeOver(LoopCluster cluster, int node)
     {
         ClusterMap map = Without(MapOf(cluster, node), 3);
         using var newer = new ByteWriter();
         map.Encode(newer);
-        cluster[node].Node.Control.OnPeerMessage(0, new PeerMessage(PeerMessageKind.Map, PeerFrame.ControlPartition, 0, newer.Written), cluster.Now, new Outbox());
+        cluster[node].Node.Control.OnPeerMessage(
+            0, new PeerMessage(PeerMessageKind.Map, PeerFrame.ControlPartition, 0, newer.Written),
+            cluster.Now, new Outbox());
         return map;
     }
 

@@ -4,7 +4,7 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>Members that come back at other addresses: the map follows them, by itself.</summary>
+/// <summary>Tests that the cluster map is updated automatically when a member restarts at another address.</summary>
 public class MovedNodeTests
 {
     private readonly LoopCluster _cluster = new(nodes: 3, partitions: 4, shards: 1);
@@ -31,7 +31,7 @@ public class MovedNodeTests
         _cluster.Kill(1);
         _cluster.StartAt(1, "10.9.8.7:7000");
         _cluster.Elapse(30_000);
-        MapOf(1).Epoch.ShouldBe(1UL, "nobody can be asked");
+        MapOf(1).Epoch.ShouldBe(1UL, "no other voter is reachable");
         _cluster.Link(1, 2);
         _cluster.Link(2, 1);
         _cluster.Elapse(10_000);
@@ -67,7 +67,8 @@ public class MovedNodeTests
     public void A_node_moves_in_the_middle_of_a_change()
     {
         _cluster.Kill(2);
-        _cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([1]))), _cluster.Now, outbox));
+        _cluster[0].ControlTurn((control, outbox) => control.Ask(
+            new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([1]))), _cluster.Now, outbox));
         _cluster.Elapse(3_000);
         MapOf(0).IsChanging.ShouldBeTrue();
         _cluster.StartAt(2, "10.9.8.7:7000");
@@ -87,7 +88,10 @@ public class MovedNodeTests
         alone[0].Call("SET", "a", "1").ShouldBe("+OK");
     }
 
-    /// <summary>Its disk was replaced, and is put back: what was acknowledged meanwhile is not on it, though its log is as whole as it was.</summary>
+    /// <summary>
+    /// The node's disk is replaced, and later the old disk is put back. The old log is intact, but lacks the writes
+    /// that were acknowledged in between. The birth (the ID of the data directory) shows which disk is in use.
+    /// </summary>
     [Fact]
     public void A_node_that_had_a_successor_counts_no_copy_that_it_finds()
     {
@@ -96,7 +100,7 @@ public class MovedNodeTests
         _cluster.RestartEmpty(2, wiped: true);
         _cluster.Elapse(10_000);
         MapOf(0).NodeOf(2)!.Birth.ShouldBe(999UL);
-        _cluster[2].Node.View.LogRolledBack.ShouldBeFalse("it knows anyway");
+        _cluster[2].Node.View.LogRolledBack.ShouldBeFalse("a wiped node already knows that it must catch up");
         _cluster.Kill(2);
         _cluster.StartAt(2, _cluster.AddressOf(2), old);
         _cluster.RestartLinks(2);

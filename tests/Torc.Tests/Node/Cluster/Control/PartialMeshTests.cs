@@ -8,7 +8,10 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>With one replica of each key, no two nodes share a partition, so only the voters' links stay.</summary>
+/// <summary>
+/// Tests links that open on demand and close when idle. With one replica of each key, no two nodes share a partition,
+/// so only the links to the voters (nodes 0 to 4) stay open.
+/// </summary>
 public sealed class PartialMeshTests
 {
     private const ushort Near = 5, Far = 6, Third = 7;

@@ -4,7 +4,10 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>A node without the <c>partitions</c> setting takes the count from its first map.</summary>
+/// <summary>
+/// A node without the <c>partitions</c> setting takes the count from the first cluster map that it receives. First
+/// nodes are the nodes that created the cluster.
+/// </summary>
 public sealed class PartitionAdoptionTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>When a node that was paused serves its clients again.</summary>
+/// <summary>Tests when a node may serve its clients again after its process was paused.</summary>
 public sealed class PauseRecoveryTests
 {
     private const int TickMs = 20;

@@ -7,7 +7,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>A dead node blocks the collection of tombstones until the others are full. Then it is removed.</summary>
+/// <summary>
+/// A dead node blocks the collection of tombstones until the other nodes are full, and is then removed. The GC
+/// watermark (floor) is the timestamp up to which tombstones have been collected.
+/// </summary>
 public sealed class RemovalWhenFullTests
 {
     private const ushort Dead = 3;
@@ -116,7 +119,9 @@ public sealed class RemovalWhenFullTests
         Until(cluster, () => Enumerable.Range(0, Dead + 1).All(node => RecordsOn(cluster, node) == 0), "the catch-up");
     }
 
-    /// <summary>A replica of the older version would forget its fence against the gone node when it restarts.</summary>
+    /// <summary>
+    /// A replica that runs the older version would forget on restart that it must reject the removed node's writes.
+    /// </summary>
     [Theory]
     [InlineData(ClusterLevel.FloorsWithoutGone - 1, false)]
     [InlineData(ClusterLevel.FloorsWithoutGone, true)]
@@ -132,7 +137,7 @@ public sealed class RemovalWhenFullTests
         cluster.Events.Exists(static one => one.Kind == NodeEventKind.FloorRaised).ShouldBe(rises);
     }
 
-    /// <summary>The gone node coordinated the write, so hints are its only remaining copies.</summary>
+    /// <summary>The removed node coordinated the write, so hints are its only remaining copies.</summary>
     [Fact]
     public void A_floor_without_a_gone_node_waits_for_late_hints()
     {

@@ -2,7 +2,11 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
-/// <summary>An incarnation ends with the count of its directory's starts; what is before that is random.</summary>
+/// <summary>
+/// Tests the detection of two processes that run on copies of one data directory. The birth identifies the directory.
+/// Each run (one start of a process) has an ID whose low 16 bits count the directory's starts, and whose other bits are
+/// random.
+/// </summary>
 public sealed class KnownRunsTests
 {
     private const ulong Birth = 3;
@@ -17,7 +21,10 @@ public sealed class KnownRunsTests
         KnownRuns.Hear(known, Birth, 0x9_0001).ShouldBe(known);
     }
 
-    /// <summary>Its directory was put back to an earlier state: it was started less often than the run that ended, and no number says that it is a twin.</summary>
+    /// <summary>
+    /// A data directory that was restored to an earlier state has a lower start count than the previous run, so a low
+    /// count does not prove that the process is a duplicate.
+    /// </summary>
     [Fact]
     public void A_run_that_was_never_heard_is_heard_whatever_its_number()
     {
@@ -26,7 +33,7 @@ public sealed class KnownRunsTests
         known.HasReplaced(Birth, 0x2_0002).ShouldBeFalse();
     }
 
-    /// <summary>Twins that were started as often as each other are met in different orders.</summary>
+    /// <summary>Peers may see two duplicate processes with equal start counts in different orders.</summary>
     [Fact]
     public void Whoever_is_met_first_all_choose_the_same_of_two_twins()
     {

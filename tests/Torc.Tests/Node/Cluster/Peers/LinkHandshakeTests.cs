@@ -7,6 +7,11 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
+/// <summary>
+/// Tests the handshake between the node that dials and the node that accepts. They exchange greetings, and then proofs
+/// that they know the cluster secret. In a greeting, the birth identifies the node's data directory, and the
+/// incarnation identifies one run of its process.
+/// </summary>
 public sealed class LinkHandshakeTests
 {
     private static readonly ClusterSecret Secret = new("correct horse battery staple");
@@ -53,7 +58,9 @@ public sealed class LinkHandshakeTests
         dialler.Machine.ProblemWhenClosed.ShouldContain("node 1 closed the connection instead of proving the cluster secret");
     }
 
-    /// <summary>While the secret is changed: a node that knows both meets one that knows either, whoever of them dials.</summary>
+    /// <summary>
+    /// During secret rotation, a node that knows both secrets must link with a node that knows only one.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -111,7 +118,9 @@ public sealed class LinkHandshakeTests
         acceptor.Sent().ShouldBeEmpty();
     }
 
-    /// <summary>Somebody without the secret sends a dialler's bytes back to it, with only the greeting changed to pass for another node.</summary>
+    /// <summary>
+    /// An attacker without the secret greets as another node, and sends the dialer's own proof back to it.
+    /// </summary>
     [Fact]
     public void A_proof_that_is_reflected_proves_nothing()
     {
@@ -124,7 +133,10 @@ public sealed class LinkHandshakeTests
         dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
     }
 
-    /// <summary>Somebody without the secret opens a connection to the node that dials it, and passes each side's proof to the other connection.</summary>
+    /// <summary>
+    /// Otherwise an attacker without the secret could connect back to the node that dials it, and pass the proof from
+    /// each connection to the other.
+    /// </summary>
     [Fact]
     public void A_proof_made_for_the_other_role_proves_nothing()
     {
@@ -186,7 +198,10 @@ public sealed class LinkHandshakeTests
         }
     }
 
-    /// <summary>A node that comes back with less of its log than a peer remembers is told so by that peer, whoever of them dialled, and only once its identity is proved.</summary>
+    /// <summary>
+    /// A node that restarts with a shorter log than a peer remembers learns this from that peer, whichever of them
+    /// dials, but only after authentication.
+    /// </summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
@@ -206,9 +221,9 @@ public sealed class LinkHandshakeTests
     }
 
     [Theory]
-    [InlineData(100, 5, false)] // as much as it told of
-    [InlineData(99, 4, false)] // the very run that told it
-    [InlineData(99, 5, true)] // it has taken note
+    [InlineData(100, 5, false)] // it recovered as much as it had reported
+    [InlineData(99, 4, false)] // still the same run that reported the offset
+    [InlineData(99, 5, true)] // it already knows of the rollback
     public void A_log_that_did_not_go_back_opens_links(long recovered, ulong incarnation, bool doubts)
     {
         PeerGreeting greeting = Returning(0, recovered) with { Incarnation = incarnation, DistrustsLog = doubts };
@@ -217,12 +232,15 @@ public sealed class LinkHandshakeTests
         peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
     }
 
-    /// <summary>Each run begins further on than the one before, so that the end of the log alone says nothing.</summary>
+    /// <summary>
+    /// Each run starts at a higher offset than the previous one, so the current end of the log cannot reveal an earlier
+    /// rollback. The peer remembers that run 4 reported offset 100.
+    /// </summary>
     [Theory]
-    [InlineData(4, 100, false)] // the run after the one that told of 100 found it
+    [InlineData(4, 100, false)] // the run after run 4 recovered up to that offset
     [InlineData(4, 99, true)]
-    [InlineData(6, 99, true)] // of the run that told of 100 nothing is there
-    [InlineData(6, 100, false)] // it was before all of these
+    [InlineData(6, 99, true)] // the log has no trace of run 4
+    [InlineData(6, 100, false)] // run 4 is older than all listed runs, and its data was recovered
     public void A_log_that_went_back_before_an_earlier_run_is_noticed(ulong firstKnown, long foundBySecond, bool isRefused)
     {
         long foundByFirst = firstKnown == 4 ? 0 : foundBySecond;
@@ -240,7 +258,7 @@ public sealed class LinkHandshakeTests
     public void A_data_directory_that_was_made_anew_went_nowhere() =>
         Meet(Returning(0, recovered: 0) with { Birth = 9 }, null, returnerDials: true).Peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
 
-    /// <summary>Two processes run with copies of one data directory: the peer has heard run 5, then run 6.</summary>
+    /// <summary>Two processes run on copies of one data directory. The peer has seen run 5, and then run 6.</summary>
     [Theory]
     [InlineData(false, 5, true)]
     [InlineData(true, 5, true)]
@@ -261,7 +279,10 @@ public sealed class LinkHandshakeTests
         twin.Machine.OwnLogRolledBack.ShouldBeFalse();
     }
 
-    /// <summary>Who dials greets before it knows whom: it refuses, and the other hears why when it dials itself.</summary>
+    /// <summary>
+    /// The dialer sends its greeting before it knows which process will answer, so it can only refuse. The replaced
+    /// process learns the reason when it dials in turn.
+    /// </summary>
     [Fact]
     public void A_process_whose_place_was_taken_is_refused_by_who_dials_it()
     {
@@ -273,7 +294,7 @@ public sealed class LinkHandshakeTests
         peer.Machine.Problem.ShouldContain("two processes run with copies of the data directory of node 0");
     }
 
-    /// <summary>Who does not know the secret cannot talk a node out of its copies.</summary>
+    /// <summary>An attacker without the secret must not be able to make a node distrust its own data.</summary>
     [Fact]
     public void Hearsay_about_a_log_is_not_believed_before_the_proof()
     {
@@ -294,7 +315,9 @@ public sealed class LinkHandshakeTests
         return bytes;
     }
 
-    /// <summary>Carries bytes both ways until nothing moves; gives how many went to the dialler.</summary>
+    /// <summary>
+    /// Exchanges bytes until neither side has more to send. Returns the number of bytes sent to the dialer.
+    /// </summary>
     private static int Converse(Side dialler, Side acceptor, int pieceMax)
     {
         int toDialler = 0;
@@ -312,7 +335,7 @@ public sealed class LinkHandshakeTests
         return toDialler;
     }
 
-    /// <summary>The next version says more, and knows more levels.</summary>
+    /// <summary>A later version may append fields to the greeting, and support more cluster levels.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -355,9 +378,13 @@ public sealed class LinkHandshakeTests
         return bytes.Written.ToArray();
     }
 
-    private PeerGreeting Returning(ushort node, long recovered) => Greeting(node) with { Birth = 3, Incarnation = 5, Runs = new LogRuns(new LogRun(5, recovered)) };
+    private PeerGreeting Returning(ushort node, long recovered) =>
+        Greeting(node) with { Birth = 3, Incarnation = 5, Runs = new LogRuns(new LogRun(5, recovered)) };
 
-    /// <summary>A node that comes back meets node 1, which remembers offset 100 of its run 4.</summary>
+    /// <summary>
+    /// Runs a handshake between a restarted node and node 1, which remembers that the node's run 4 reported log offset
+    /// 100.
+    /// </summary>
     private (Side Returner, Side Peer) Meet(PeerGreeting returning, ClusterSecret? secret, bool returnerDials)
     {
         LinkPolicy remembers = Policy(3) with { Logs = ImmutableDictionary<ushort, LogPosition>.Empty.Add(returning.Node, new LogPosition(3, 4, 100)) };

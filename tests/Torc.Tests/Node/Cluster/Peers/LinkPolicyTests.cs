@@ -10,6 +10,10 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
+/// <summary>
+/// Tests which peers a node accepts in the link handshake. A birth is the random ID of a node's data directory. A guest
+/// is a peer that is not a member, and may link only to ask to join or to learn of its removal.
+/// </summary>
 public class LinkPolicyTests
 {
     private static readonly NodeInfo[] Nodes = [Info(0), Info(5), Info(1023)];
@@ -17,8 +21,8 @@ public class LinkPolicyTests
 
     [Theory]
     [InlineData(5, 105, true, null)]
-    [InlineData(1023, 9, true, null)] // wiped: it says so by its birth, and is taken in again
-    [InlineData(7, 107, true, null)] // of a newer map than this node's
+    [InlineData(1023, 9, true, null)] // a wiped member, which has a new birth and is readmitted
+    [InlineData(7, 107, true, null)] // a member that only a newer map lists
     [InlineData(7, 107, false, "the peer claims to be node 7, which is impossible")]
     [InlineData(0, 100, true, "the peer claims to be node 0, which is impossible")]
     public void A_member_takes_members(int node, int birth, bool isMember, string? problem) =>
@@ -28,7 +32,10 @@ public class LinkPolicyTests
     public void A_member_refuses_those_of_another_cluster() =>
         ShouldBe(Member().FindProblem(Own(), Peer(5, 105, 4711)), "node 5 belongs to a different cluster");
 
-    /// <summary>A development cluster is started where another one runs that lacks its node 5: the fresh node is not that one come back without its data.</summary>
+    /// <summary>
+    /// A development cluster may be started next to another cluster whose node 5 is down. The new node must not be
+    /// mistaken for that member returning without its data.
+    /// </summary>
     [Fact]
     public void A_node_without_data_is_taken_for_a_member_only_by_a_cluster_of_its_name()
     {
@@ -41,7 +48,8 @@ public class LinkPolicyTests
     }
 
     [Theory]
-    [InlineData(2, 2, 0, "the cluster is at level 9 but node 5 supports at most level 2")] // the version before, and it asks to join
+    // an older version that asks to join
+    [InlineData(2, 2, 0, "the cluster is at level 9 but node 5 supports at most level 2")]
     [InlineData(2, 10, 9, null)] // the next version
     [InlineData(10, 11, 10,
         "node 5 supports cluster levels 10 to 11 and this node 2 to 9; their versions are too far apart")]
@@ -58,9 +66,9 @@ public class LinkPolicyTests
 
     [Theory]
     [InlineData(3, 103)] // the removed node
-    [InlineData(3, 999)] // its id, never given again
+    [InlineData(3, 999)] // its ID, which is never reused
     [InlineData(NodeInfo.NoId, 103)] // its data directory
-    [InlineData(NodeInfo.NoId, 999)] // one that wants to join
+    [InlineData(NodeInfo.NoId, 999)] // a node that wants to join
     public void Removed_nodes_and_those_without_id_are_guests(int node, int birth)
     {
         PeerGreeting peer = Peer(node, birth, node == NodeInfo.NoId ? 0 : Map.ClusterId);
@@ -70,7 +78,10 @@ public class LinkPolicyTests
         Member().IsGuest(Peer(5, 105, Map.ClusterId)).ShouldBeFalse();
     }
 
-    /// <summary>Old data of a removed node, started where a newer member should be: it is told, however the link came about.</summary>
+    /// <summary>
+    /// A removed node's old data is started at the address of a current member. The node must learn of its removal,
+    /// even though the dialer expected a different node.
+    /// </summary>
     [Fact]
     public void A_removed_node_that_answers_for_another_is_a_guest()
     {

@@ -2,7 +2,11 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
-/// <summary>What a log knows of its runs, and what a node of several logs makes of that.</summary>
+/// <summary>
+/// Tests the history of runs (process starts) that a log keeps, and how a node combines the histories of its shards.
+/// Each entry has a run ID and the offset that the run recovered at startup. Peers use the history to detect a log
+/// rollback.
+/// </summary>
 public class LogRunsTests
 {
     [Fact]
@@ -11,11 +15,13 @@ public class LogRunsTests
         LogRuns runs = new LogRuns(new LogRun(10, 0)).Then(new LogRun(30, 500)).Then(new LogRun(20, 900));
         runs.FoundAfter(10).ShouldBe(500);
         runs.FoundAfter(30).ShouldBe(900);
-        runs.FoundAfter(40).ShouldBe(0, "a run that the log does not know wrote nothing that is there");
+        runs.FoundAfter(40).ShouldBe(0, "the log has none of the writes of an unknown run");
         runs.Newest.ShouldBe(new LogRun(20, 900));
     }
 
-    /// <summary>Else as many starts as are kept, in which nobody was reached, would hide that a log was put back.</summary>
+    /// <summary>
+    /// Otherwise, repeated restarts without contact to any peer would fill the history, and hide a rollback.
+    /// </summary>
     [Fact]
     public void A_run_that_told_nobody_leaves_what_it_found()
     {

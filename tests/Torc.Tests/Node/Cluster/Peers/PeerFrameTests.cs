@@ -6,12 +6,12 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
-// Memory is the whole process's: nothing else may run beside it.
+// One test measures the memory of the whole process, so no other test may run in parallel.
 [Collection(nameof(PeerFrameTests))]
 [CollectionDefinition(nameof(PeerFrameTests), DisableParallelization = true)]
 public class PeerFrameTests
 {
-    /// <summary>Frames that random and mutated bytes are made into; the issue of the first capability asks for a million.</summary>
+    /// <summary>The number of random and mutated frames in the fuzz test.</summary>
     private const int HostileFramesTotal = 1_000_000;
     private const long MemoryGrowthBytesMax = 64L << 20;
 
@@ -82,7 +82,7 @@ public class PeerFrameTests
         }
         long growth = GC.GetTotalMemory(forceFullCollection: true) - before;
         growth.ShouldBeLessThan(MemoryGrowthBytesMax, $"seed {seed}");
-        accepted.ShouldBeGreaterThan(HostileFramesTotal / 10, "most mutations leave some message whole: the test would be idle otherwise");
+        accepted.ShouldBeGreaterThan(HostileFramesTotal / 10, "enough messages must survive to exercise the decoders");
     }
 
     [Fact]
@@ -111,7 +111,12 @@ public class PeerFrameTests
     {
         using var writer = new ByteWriter();
         LogRun[] runs = [.. Enumerable.Range(1, LogRuns.CountMax).Select(static run => new LogRun((ulong)run, run * 100))];
-        var greeting = new PeerGreeting(3, 4711, 0xABCDEF, LogRuns.CountMax) { Runs = new LogRuns(runs), LogOfPeer = new LogPosition(1, 2, 3), ClusterPort = 16379 };
+        var greeting = new PeerGreeting(3, 4711, 0xABCDEF, LogRuns.CountMax)
+        {
+            Runs = new LogRuns(runs),
+            LogOfPeer = new LogPosition(1, 2, 3),
+            ClusterPort = 16379
+        };
         greeting.Encode(writer);
         writer.Length.ShouldBeLessThanOrEqualTo(PeerGreeting.BytesMax);
         PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
@@ -126,7 +131,7 @@ public class PeerFrameTests
         PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
     }
 
-    /// <summary>The first version with this protocol.</summary>
+    /// <summary>The first release with this protocol version sent such greetings.</summary>
     [Fact]
     public void A_greeting_that_says_nothing_of_earlier_runs_is_taken()
     {
@@ -135,7 +140,9 @@ public class PeerFrameTests
         greeting.Encode(writer);
         byte[] shorter = [.. writer.Written[..(PeerGreeting.BytesMin - sizeof(uint))], .. new byte[sizeof(uint)]];
         BinaryPrimitives.WriteUInt16LittleEndian(shorter.AsSpan(10), (ushort)shorter.Length);
-        BinaryPrimitives.WriteUInt32LittleEndian(shorter.AsSpan(shorter.Length - sizeof(uint)), Crc32C.Compute(shorter.AsSpan(0, shorter.Length - sizeof(uint))));
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            shorter.AsSpan(shorter.Length - sizeof(uint)),
+            Crc32C.Compute(shorter.AsSpan(0, shorter.Length - sizeof(uint))));
         PeerGreeting.TryDecode(shorter, out _).ShouldBe(greeting);
     }
 
@@ -163,7 +170,10 @@ public class PeerFrameTests
         frames.ShouldBe(3);
     }
 
-    /// <summary>Most frames are the valid one with a few bytes changed, cut or doubled; some are noise.</summary>
+    /// <summary>
+    /// Writes the valid frame with some bytes changed, truncated or duplicated, or occasionally random bytes. Returns
+    /// the length.
+    /// </summary>
     private static int Mutate(SeededRandom random, byte[] valid, byte[] into)
     {
         if (random.Chance(0.1))

@@ -10,7 +10,9 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 
-/// <summary>One valid message of every kind, and a decoder that takes whatever kind it meets.</summary>
+/// <summary>
+/// Builds a frame with one valid peer message of each kind, and decodes a message of any of those kinds.
+/// </summary>
 internal static class PeerMessages
 {
     public const ushort Partition = 7;
@@ -75,7 +77,9 @@ internal static class PeerMessages
         return buffer.Seal().ToArray();
     }
 
-    /// <summary>Decodes a message as the shard or the control plane would; true when it was accepted.</summary>
+    /// <summary>
+    /// Decodes a message as the shard or the control plane would. Returns true if the message is valid.
+    /// </summary>
     public static bool Decode(in PeerMessage message) => message.Kind switch
     {
         PeerMessageKind.Write => WriteMessage.TryRead(message.Body, out _),

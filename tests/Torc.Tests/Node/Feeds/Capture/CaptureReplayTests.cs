@@ -26,7 +26,10 @@ public sealed class CaptureReplayTests
         return replies
         """;
 
-    /// <summary>These need another server, a backup, or a database with siblings.</summary>
+    /// <summary>
+    /// The write commands that have no example, because they need another server, a backup, or a database with
+    /// siblings.
+    /// </summary>
     private static readonly string[] WithoutExample =
         ["migrate", "torc.put", "torc.restore|long", "torc.restore|nodes", "torc.restore|paged"];
 
@@ -134,7 +137,9 @@ public sealed class CaptureReplayTests
         return SpecOf(command).IsWrite ? command : Draw(random, grows);
     }
 
-    /// <summary>The next commands find the expired data before the sweep does.</summary>
+    /// <summary>
+    /// Expires a key and a hash field, and writes to them before the background sweep can remove them.
+    /// </summary>
     private void LetExpire(SeededRandom random)
     {
         long deadlineMs = _client.Cluster.WallMs + 2_000;

@@ -11,7 +11,10 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Node.Feeds.Capture;
 
-/// <summary>The exact entries of commands, and the routes that <see cref="CaptureReplayTests"/> misses.</summary>
+/// <summary>
+/// Tests the exact change feed entries of commands, and the write paths that <see cref="CaptureReplayTests"/> misses. A
+/// write appends its entry to the key's outbox, from which it is relayed to the feed's stream.
+/// </summary>
 public sealed class CaptureTests
 {
     [Theory]

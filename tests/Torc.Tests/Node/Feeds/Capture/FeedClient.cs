@@ -85,7 +85,10 @@ internal sealed class FeedClient(IndexedCluster cluster)
         return replies;
     }
 
-    /// <summary>Lets the relay work, and returns the entries since the last call, ordered by key.</summary>
+    /// <summary>
+    /// Waits until all entries have been relayed from their keys' outboxes to the stream. Returns the entries since the
+    /// last call, ordered by key.
+    /// </summary>
     public List<ReadEntry> Read(string feed = "f")
     {
         List<ReadEntry> entries = [];

@@ -1,8 +1,9 @@
 namespace Torc.Tests.Node.Feeds.Capture;
 
 /// <summary>
-/// A call of every write command that changes a key, after the commands that make sure that it does. They use the keys
-/// of the random generators, so they meet values of every size. <c>#</c> stands for a rising number.
+/// An example of every write command, preceded by setup commands that ensure that it changes a key. The examples use
+/// the same keys as the random command generators, so they run on values of every size. <c>#</c> stands for an
+/// increasing number.
 /// </summary>
 internal static class WriteExamples
 {

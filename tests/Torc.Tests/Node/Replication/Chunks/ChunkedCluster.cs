@@ -8,12 +8,14 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Clusters whose records are short, so that a few hundred kilobytes are more than one holds.</summary>
+/// <summary>
+/// Creates clusters with a small maximum record size, so that a value of a few hundred kilobytes is stored in chunks.
+/// </summary>
 internal static class ChunkedCluster
 {
     public const int RecordBytes = 128 << 10;
 
-    /// <summary>Collections are paged only if the test passes options for that.</summary>
+    /// <summary>Creates a cluster. Collections are paged only if the test passes paging options.</summary>
     public static LoopCluster Of(
         int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCentres = 1,
         PagingOptions? paging = null) => new(
@@ -34,14 +36,14 @@ internal static class ChunkedCluster
         return reply + cluster[node].TakeOutput();
     }
 
-    /// <summary>Gives a hash so many thousand fields.</summary>
+    /// <summary>Adds <paramref name="thousands"/> times 1,000 fields to a hash.</summary>
     public static void FillHash(this LoopCluster cluster, string key, int thousands, string prefix = "value")
     {
         foreach (int[] fields in Enumerable.Range(0, thousands * 1_000).Chunk(500))
             cluster.Ask(0, ["HSET", key, .. fields.SelectMany(field => (string[])[$"field{field}", $"{prefix}{field}"])]).ShouldBe(":500");
     }
 
-    /// <summary>The only node loses its power, and starts again.</summary>
+    /// <summary>Simulates a power loss of the only node, and restarts it.</summary>
     public static void Restart(this LoopCluster cluster)
     {
         cluster.Elapse(40);

@@ -7,7 +7,7 @@ using Torc.Tests.Commands;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Collections that are stored in parts.</summary>
+/// <summary>Tests collections that are too large for one log record, and are therefore stored in chunks.</summary>
 public sealed class ChunkedRowTests
 {
     [Theory]
@@ -45,15 +45,23 @@ public sealed class ChunkedRowTests
         cluster.PartsOf(0).ShouldBe(0);
     }
 
-    /// <summary>Checkpoints, journals and sweeps of every kind of row, with a start after every few hundred commands.</summary>
+    /// <summary>
+    /// Exercises checkpoints, journals and chunk cleanup for every data type, with a restart every 250 commands.
+    /// </summary>
     [Fact]
     public void What_is_loaded_is_what_was_stored()
     {
         var random = new SeededRandom(11);
-        LoopCluster parted = LargeCollectionTests.Make(1, StorageMode.Log, new LargeCollections(rowBytesMin: 300)), whole = LargeCollectionTests.Make(1, StorageMode.Memory, null);
+        LoopCluster parted = LargeCollectionTests.Make(1, StorageMode.Log, new LargeCollections(rowBytesMin: 300)),
+            whole = LargeCollectionTests.Make(1, StorageMode.Memory, null);
         for (int step = 1; step <= 6_000; step++)
         {
-            string drawn = (step % 4) switch { 0 => LargeCollectionTests.DrawOfString(random), 1 => LargeCollectionTests.DrawOfStream(random, step), _ => LargeCollectionTests.Draw(random, step / 1_500 % 2 == 0) };
+            string drawn = (step % 4) switch
+            {
+                0 => LargeCollectionTests.DrawOfString(random),
+                1 => LargeCollectionTests.DrawOfStream(random, step),
+                _ => LargeCollectionTests.Draw(random, step / 1_500 % 2 == 0)
+            };
             if (!drawn.StartsWith("TTL", StringComparison.Ordinal))
                 parted.Ask(0, drawn.Split(' ')).ShouldBe(whole.Ask(0, drawn.Split(' ')), $"step {step}: {drawn}");
             if (step % 250 == 0)
@@ -64,7 +72,7 @@ public sealed class ChunkedRowTests
         parted.PartsOf(0).ShouldBePositive();
     }
 
-    /// <summary>The power goes at any write to the disk, while a list grows through several checkpoints.</summary>
+    /// <summary>Simulates a power loss at many disk writes, while a list grows through several checkpoints.</summary>
     [Fact]
     public void A_crash_leaves_all_that_was_synced()
     {
@@ -95,7 +103,9 @@ public sealed class ChunkedRowTests
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.FillHash("h", 10);
-        const string Script = "for i = 1, 100 do redis.call('HSET', 'h', 'field' .. i, redis.call('HGET', 'h', 'field' .. (i - 1))) end return redis.call('INCR', 'runs')";
+        const string Script = "for i = 1, 100 do "
+            + "redis.call('HSET', 'h', 'field' .. i, redis.call('HGET', 'h', 'field' .. (i - 1))) end "
+            + "return redis.call('INCR', 'runs')";
 
         cluster.Ask(1, "EVAL", Script, "0").ShouldBe(":1");
 
@@ -115,7 +125,9 @@ public sealed class ChunkedRowTests
             cluster.Ask(0, "HGET", $"h{key}", "field9999").ShouldBe("$9 value9999");
     }
 
-    /// <summary>The copy that was away is the coordinator when it is back, or is not.</summary>
+    /// <summary>
+    /// The replica at index 0 becomes the key's coordinator when it returns, and the replica at index 2 does not.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2)]

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Moves into a collection that has reached its size limit.</summary>
+/// <summary>Tests moving an element into a collection that has reached its size limit.</summary>
 public sealed class FullDestinationTests
 {
     private const string TooLarge = "-ERR the value is too large";

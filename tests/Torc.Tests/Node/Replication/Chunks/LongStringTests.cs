@@ -3,13 +3,13 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Strings that are longer than a record.</summary>
+/// <summary>Tests strings that are too long for one log record, and are therefore stored in chunks.</summary>
 public sealed class LongStringTests
 {
     private const int Length = 5 * ChunkedCluster.RecordBytes;
     private static readonly string Value = ChunkedCluster.Text(Length);
 
-    /// <summary>Of five nodes two have no copy.</summary>
+    /// <summary>With five nodes, two are not replicas of the key.</summary>
     [Theory]
     [InlineData(1, StorageMode.Memory)]
     [InlineData(5, StorageMode.Log)]
@@ -71,7 +71,7 @@ public sealed class LongStringTests
         cluster[0].TakeOutput().ShouldBe($"${value.Length} {value}");
     }
 
-    /// <summary>Reads that follow each other reuse their memory, and reads that overlap must not.</summary>
+    /// <summary>Consecutive reads reuse a buffer, but overlapping reads must not share one.</summary>
     [Fact]
     public void Overlapping_GETs_return_their_own_values()
     {

@@ -2,7 +2,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Commands that write a whole value which is longer than a record.</summary>
+/// <summary>
+/// Tests commands such as RENAME and ZUNIONSTORE on values that are too large for one log record, and are therefore
+/// stored in chunks.
+/// </summary>
 public sealed class MovedChunksTests
 {
     private const int Thousands = 20, Fields = Thousands * 1_000;
@@ -25,7 +28,7 @@ public sealed class MovedChunksTests
         cluster.Ask(client, "COPY", "second", "third").ShouldBe(":1");
         cluster.Ask(client, "HDEL", "second", "field7").ShouldBe(":1");
         cluster.Ask(client, "MOVE", "third", "1").ShouldBe(":1");
-        cluster.Elapse(10_000); // the parts under the old names go
+        cluster.Elapse(10_000); // the chunks of the old keys are deleted
 
         cluster.Ask(0, "EXISTS", "first", "third").ShouldBe(":0");
         cluster.Ask(0, "HLEN", "second").ShouldBe($":{Fields - 1}");
@@ -89,13 +92,18 @@ public sealed class MovedChunksTests
     {
         LoopCluster cluster = ChunkedCluster.Of(nodes);
         foreach (int[] members in Enumerable.Range(0, Fields).Chunk(500))
-            cluster.Ask(0, ["ZADD", $"day{members[0] % 1_000}", .. members.SelectMany(static member => (string[])[$"{member}", $"player{member}"])]).ShouldBe(":500");
+            cluster.Ask(0,
+                ["ZADD", $"day{members[0] % 1_000}",
+                .. members.SelectMany(static member => (string[])[$"{member}", $"player{member}"])])
+                .ShouldBe(":500");
         cluster.Ask(0, "SET", "bits", Text).ShouldBe("+OK");
 
         cluster.Ask(nodes - 1, "ZUNIONSTORE", "week", "2", "day0", "day500").ShouldBe($":{Fields}");
         cluster.Ask(nodes - 1, "ZUNIONSTORE", "week", "2", "day0", "day500", "WEIGHTS", "2", "2").ShouldBe($":{Fields}");
         cluster.Ask(nodes - 1, "BITOP", "NOT", "bits", "bits").ShouldBe($":{Text.Length}");
-        cluster.Ask(nodes - 1, "EVAL", "redis.call('bitop', 'not', 'a', 'bits') redis.call('rename', 'a', 'b') return redis.call('incr', 'n')", "0").ShouldBe(":1");
+        cluster.Ask(nodes - 1, "EVAL",
+            "redis.call('bitop', 'not', 'a', 'bits') redis.call('rename', 'a', 'b') return redis.call('incr', 'n')",
+            "0").ShouldBe(":1");
 
         cluster.Ask(0, "ZRANGE", "week", "12345", "12345", "WITHSCORES").ShouldBe("*2 $11 player12345 $5 24690");
         cluster.Ask(0, "GET", "b").ShouldBe($"${Text.Length} {Text}");

@@ -3,7 +3,11 @@ using Torc.Node.Replication.Commits;
 
 namespace Torc.Tests.Node.Replication.Commits;
 
-/// <summary>Commit records when nodes lose their data.</summary>
+/// <summary>
+/// Tests commit records when nodes lose their data. A commit record holds the outcome of a write batch, which the
+/// replicas of the record's partition decide by Paxos. A peer commits early if it accepts the commit together with its
+/// vote.
+/// </summary>
 public sealed class CommitRecordTests
 {
     private readonly Stage _stage = new([0, 1, 2]);

@@ -7,12 +7,15 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 namespace Torc.Tests.Node.Replication.Commits;
 
 /// <summary>
-/// The schedules of <see cref="StagedDefectTests"/> for envelopes. Node 1 is the origin, and in some casts node 0 is
-/// the home.
+/// The schedules of <see cref="StagedDefectTests"/> for envelopes. Each returns whether its anomaly occurred. An
+/// envelope carries transactions from the client's node (the origin) to the shard that runs all transactions on their
+/// keys (the home). Node 1 is the origin, and in some role assignments node 0 is the home.
 /// </summary>
 internal static class EnvelopeSchedules
 {
-    /// <summary>The peers commit early, but the home hears nothing, and gives up before the origin.</summary>
+    /// <summary>
+    /// The peers commit along with their votes, but the home receives no vote, and times out before the origin.
+    /// </summary>
     public static bool RunsUndecidedEnvelopeAgain(Stage stage)
     {
         stage[1].Node.Configure(stage.Cluster.Options with { OperationTimeoutMs = 20_000 }, RespLimits.Default);
@@ -20,7 +23,10 @@ internal static class EnvelopeSchedules
         return Increment(stage) + stage.Await(1, 6_000) == "*1 :2";
     }
 
-    /// <summary>The envelope arrives when its cancellation has expired, at a home that does not mind its age.</summary>
+    /// <summary>
+    /// The envelope arrives after the record of its cancellation has expired. The home allows so much clock skew that
+    /// it does not reject the envelope as too old.
+    /// </summary>
     public static bool RunsEnvelopeAfterItsCancellationExpired(Stage stage)
     {
         const int DelayMs = RequestRecord.LifetimeMs + 10_000;

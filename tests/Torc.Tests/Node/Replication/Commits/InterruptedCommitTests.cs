@@ -10,7 +10,9 @@ public sealed class InterruptedCommitTests
 
     private static readonly string[] Keys = ["a", "b", "c", "d"];
 
-    /// <summary>At the level ALL, a transaction takes holds.</summary>
+    /// <summary>
+    /// Nodes, shards and write level. At ALL, a transaction locks its keys instead of running optimistically.
+    /// </summary>
     public static TheoryData<int, int, string> Layouts => new()
     {
         { 3, 1, "QUORUM" }, { 3, 3, "QUORUM" }, { 5, 2, "QUORUM" }, { 3, 2, "ALL" },

@@ -21,7 +21,7 @@ public sealed class LargeBatchTests
         stage.Call(0, "STRLEN b").ShouldBe(":3000");
     }
 
-    /// <summary>Notes whether the shard still had locks after the first turn in which it sent an outcome.</summary>
+    /// <summary>Records whether the shard still had locks when it first sent the outcome of a batch.</summary>
     private sealed class ResolveObserver(Shard shard) : FrameTampering
     {
         public bool? WasLocked { get; private set; }

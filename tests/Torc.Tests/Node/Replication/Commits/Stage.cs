@@ -31,7 +31,8 @@ internal sealed class Stage
         Cluster = new LoopCluster(
             nodes.Length, partitions: 4, shards: 1, storage: storage, dataCentres: sites,
             factor: nodes.Length == 5 ? 5 : 3);
-        Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
+        // Wait until the catch-ups at startup are old enough that peers may commit along with their votes.
+        Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
         foreach (string key in (string[])["a", "b", "c"])
             Call(0, $"SET {key} 0").ShouldBe("+OK");
         for (int role = 0; role < nodes.Length; role++)
@@ -42,7 +43,10 @@ internal sealed class Stage
 
     public LoopNode this[int role] => Cluster[_nodes[role]];
 
-    /// <summary>Gives each node each role, because a key's coordinator and a read's peers depend on node IDs.</summary>
+    /// <summary>
+    /// Returns assignments of nodes to roles in which every node gets every role, because a key's coordinator and a
+    /// read's peers depend on node IDs.
+    /// </summary>
     public static IEnumerable<int[]> Casts(int nodes) =>
         from first in Enumerable.Range(0, nodes)
         from step in (int[])[1, nodes - 1]
@@ -57,7 +61,7 @@ internal sealed class Stage
         return this[role].CallTogether(command);
     }
 
-    /// <summary>The same for a transaction.</summary>
+    /// <summary>Sends a transaction on a new connection. Returns "" if it has to wait.</summary>
     public string Exec(int role, params string[] commands)
     {
         this[role].Reconnect();
@@ -91,7 +95,7 @@ internal sealed class Stage
         return this[role].TakeOutput();
     }
 
-    /// <summary>Sends the promise request of a read-modify-write that never gets to its write.</summary>
+    /// <summary>Sends the Paxos promise request of a read-modify-write that never gets to its write.</summary>
     public void RequestPromise(int from, int to, string key)
     {
         this[from].ShardTurn(0, shard => PromiseMessage.Write(
@@ -107,7 +111,10 @@ internal sealed class Stage
         _delayed.RemoveAll(one => one.From == role || one.To == role);
     }
 
-    /// <summary>Restarts a node without its data. Messages that it has sent arrive only if they are kept.</summary>
+    /// <summary>
+    /// Restarts a node without its data. Delayed messages from it are dropped unless <paramref name="keepsSent"/> is
+    /// set.
+    /// </summary>
     public void Wipe(int role, bool keepsSent = false)
     {
         Cluster.Kill(_nodes[role]);

@@ -9,8 +9,10 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 namespace Torc.Tests.Node.Replication.Commits;
 
 /// <summary>
-/// Rules of the commit protocol and of one-round commands whose absence random faults rarely reveal. Each schedule
-/// returns whether its anomaly occurred, which must happen with the deliberate defect and never without it.
+/// Tests rules of the commit protocol and of one-round commands whose absence random faults rarely reveal. Each
+/// schedule returns whether its anomaly occurred, which must happen with the deliberate defect and never without it.
+/// A promise is a replica's Paxos commitment to reject older writes. A hold locks a key at its coordinator, and reads
+/// it with promises. A peer commits early if it accepts the commit together with its vote.
 /// </summary>
 public sealed class StagedDefectTests
 {
@@ -118,7 +120,10 @@ public sealed class StagedDefectTests
         return seen == $"*2 {Zero} {One}" && stage.Call(1, "GET b") == Zero;
     }
 
-    /// <summary>The same with holds. The quorum of the hold has node 0, the only replica with the write.</summary>
+    /// <summary>
+    /// Like <see cref="ReadsWriteThatIsLost"/>, but with holds. The hold's quorum includes node 0, the only replica
+    /// with the write.
+    /// </summary>
     private static bool ReadsHeldWriteThatIsLost(Stage stage)
     {
         WriteOnlyAtFirstNode(stage);
@@ -203,7 +208,9 @@ public sealed class StagedDefectTests
         return stage[0].TakeOutput() == Ok;
     }
 
-    /// <summary>The same, but node 2 restarts before it votes, so it cannot report the catch-up.</summary>
+    /// <summary>
+    /// Like <see cref="CountsWipedReplica"/>, but node 2 restarts before it votes, so it cannot report the catch-up.
+    /// </summary>
     private static bool CountsWipedReplicaAfterRestart(Stage stage)
     {
         CatchUpAfterAnswer(stage, Kind.Prepare);
@@ -231,7 +238,8 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>
-    /// A partition moves from node 1 to node 3 while node 2 is silent. Null if node 3 already has it.
+    /// Writes while a partition moves from node 1 to node 3 and node 2 is silent. Returns the reply, or null if node 3
+    /// is already a replica.
     /// </summary>
     private static string? DuringMove(Stage stage, bool isNewcomerLate)
     {
@@ -277,7 +285,10 @@ public sealed class StagedDefectTests
         return LosesOneOfTwoIncrements(stage);
     }
 
-    /// <summary>Node 0 loses its unsynced part in a crash, so only node 1 has the batch when an INCR passes it.</summary>
+    /// <summary>
+    /// Node 0 crashes before it has synced the prepared batch, so only node 1 has the batch while the other two accept
+    /// an INCR.
+    /// </summary>
     private static bool CommitsForUnsyncedCoordinator(Stage stage)
     {
         stage.Cluster.Elapse(20);

@@ -6,7 +6,7 @@ using static Torc.Tests.Node.Replication.Eviction.Caches;
 
 namespace Torc.Tests.Node.Replication.Eviction;
 
-/// <summary>Each policy evicts only keys that it may, and first those that its name says.</summary>
+/// <summary>Tests that each eviction policy evicts only eligible keys, in the order that its name implies.</summary>
 public sealed class PolicyTests
 {
     private static readonly string[] Lasting = ["EX", "100000"];

@@ -5,7 +5,11 @@ using static Torc.Tests.Node.Replication.Eviction.Caches;
 
 namespace Torc.Tests.Node.Replication.Eviction;
 
-/// <summary>What is evicted does not come back from other replicas, and what remembers that stays small.</summary>
+/// <summary>
+/// Tests that evicted keys do not come back from other replicas, and that their tombstones do not pile up. Tombstones
+/// are collected up to a timestamp, the GC watermark (floor). In a cache, a majority of replicas can raise the
+/// watermark.
+/// </summary>
 public sealed class ReplicatedEvictionTests
 {
     private static readonly string[] Lasting = ["EX", "100000"];
@@ -34,7 +38,9 @@ public sealed class ReplicatedEvictionTests
             ShouldAgree(cluster);
     }
 
-    /// <summary>To forget them takes more of the log than is prepared, and no write follows.</summary>
+    /// <summary>
+    /// Collecting the tombstones needs more log space than is preallocated, and no later write triggers another round.
+    /// </summary>
     [Fact]
     public void Tombstones_that_a_full_log_kept_get_another_floor()
     {
@@ -53,7 +59,10 @@ public sealed class ReplicatedEvictionTests
             cluster[node].Store().Store.Cache.Tombstones.ShouldBe(0);
     }
 
-    /// <summary>The node that was away has the first values, which were overwritten, evicted and forgotten meanwhile. Nothing is repaired before it is asked.</summary>
+    /// <summary>
+    /// Node 2 still has the original values, which were overwritten, evicted and collected while it was down. The
+    /// commands run before repair has reached it.
+    /// </summary>
     [Theory]
     [InlineData("allkeys-lru", 2, "GET", "$-1")]
     [InlineData("allkeys-lru", 0, "GET", "$-1")]
@@ -107,7 +116,9 @@ public sealed class ReplicatedEvictionTests
         cluster[0].Store().Tombstones.Collected.ShouldBe(collected);
     }
 
-    /// <summary>It evicts a value that has lost its deadline elsewhere.</summary>
+    /// <summary>
+    /// An isolated replica evicts keys whose TTL has been removed on the other replicas. The newer writes must survive.
+    /// </summary>
     [Fact]
     public void A_replica_that_is_behind_evicts_only_what_it_has_seen()
     {
@@ -135,7 +146,10 @@ public sealed class ReplicatedEvictionTests
         ShouldAgree(cluster);
     }
 
-    /// <summary>One client, so each answer is known but for evictions: a counter goes on or begins anew, and has to begin anew once it was seen gone.</summary>
+    /// <summary>
+    /// With a single client, every reply is predictable except for evictions. A counter either continues or restarts
+    /// from zero, and an evicted value must never come back.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -155,7 +169,9 @@ public sealed class ReplicatedEvictionTests
             int more = random.Below(3);
             string reply = more == 2 ? Ask(cluster, node, "EVAL", "redis.call('incr',KEYS[1]) return redis.call('incr',KEYS[1])", "1", $"counter{counter}")
                 : Ask(cluster, node, more == 1 ? "INCR" : "GET", $"counter{counter}");
-            long? found = reply[0] == '-' ? null : reply == "$-1" ? 0 : long.Parse(reply.Split(' ', ':')[^1], System.Globalization.CultureInfo.InvariantCulture);
+            long? found = reply[0] == '-' ? null
+                : reply == "$-1" ? 0
+                : long.Parse(reply.Split(' ', ':')[^1], System.Globalization.CultureInfo.InvariantCulture);
             if (found is not null && counters[counter] is { } before && found != before + more)
             {
                 found.ShouldBe(more, $"step {step}: counter{counter} was {before}");
@@ -197,7 +213,10 @@ public sealed class ReplicatedEvictionTests
         copies[2].Versions.ShouldBe(copies[0].Versions);
     }
 
-    /// <summary>The keys with a value that a node has. Tombstones differ, since each copy forgets those that it had when it closed a floor.</summary>
+    /// <summary>
+    /// Collects the versions of a node's live keys. Tombstones are skipped because they may differ: each replica
+    /// collects only those that it had when it agreed to the watermark.
+    /// </summary>
     private sealed class Values : IScanVisitor
     {
         public List<(ulong Hash, UInt128 Version)> Versions { get; } = [];

@@ -15,7 +15,8 @@ public sealed class ShrinkingCollectionTests
         int added = 0;
         while (!Ask(string.Format(null, grow, added, Caches.Value)).StartsWith("-OOM", StringComparison.Ordinal))
             (++added).ShouldBeLessThan(10 * Caches.Fitting);
-        cluster[0].Limit(Caches.MemoryBytes * 3 / 4); // as when the process has grown beside the store
+        // Lower the store's limit, as the server does when the rest of the process uses more memory.
+        cluster[0].Limit(Caches.MemoryBytes * 3 / 4);
         cluster.Elapse(100);
 
         Ask(shrink).ShouldNotStartWith("-");

@@ -2,7 +2,11 @@ using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>The origin counts its envelopes by what became of them.</summary>
+/// <summary>
+/// Tests the counters of envelope outcomes. An envelope carries transactions from the client's node (the origin) to the
+/// shard that runs all transactions on their keys (the home), which stores the replies in a request record. If the home
+/// does not answer, the origin settles the envelope by reading or canceling that record.
+/// </summary>
 public sealed class EnvelopeMetricsTests
 {
     private const string Increment = "EVAL return(redis.call('incr',KEYS[1])) 1 k";

@@ -12,7 +12,11 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>What a home runs for another node, and what it returns, while no node fails.</summary>
+/// <summary>
+/// Tests envelopes while no node fails. An envelope carries transactions to their home, the shard that runs all
+/// transactions on their keys, and routes map keys to homes. The home either commits the transactions or returns them
+/// for the sender to run. The outsider is a node that is not a replica of the keys.
+/// </summary>
 public sealed class EnvelopeTests
 {
     private const string Key = Tag + "n";

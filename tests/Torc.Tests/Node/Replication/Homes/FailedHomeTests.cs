@@ -6,7 +6,11 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>A home fails while it has an envelope.</summary>
+/// <summary>
+/// Tests the failure of a home, the shard that runs all transactions on a set of busy keys. The client's node (the
+/// origin) has sent it transactions in an envelope, and must use the replicated request record to find their results or
+/// cancel them.
+/// </summary>
 public sealed class FailedHomeTests
 {
     private const int PauseMsMax = 500;

@@ -7,7 +7,10 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>How a transaction gets the rows of other shards and nodes.</summary>
+/// <summary>
+/// Tests how a transaction gets the rows of other shards and nodes. The home is the node that runs the transactions on
+/// a set of busy keys.
+/// </summary>
 public sealed class ForeignRowTests
 {
     private const string Keys = "a b c d e f g h";

@@ -13,7 +13,11 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>A cluster that records the messages for its shards, and names nodes by their role for a tag.</summary>
+/// <summary>
+/// A cluster that records the messages to its shards, and names nodes by their role for one hash tag. It is used to
+/// test homes, the shards that run all transactions on a set of busy keys. Other nodes send their transactions there in
+/// envelopes, and the home stores the results in a request record.
+/// </summary>
 internal sealed class HomeCluster
 {
     public const string Tag = "{q}";
@@ -51,12 +55,15 @@ internal sealed class HomeCluster
 
     public LoopNode LastReplica => Loop[Loop[0].ReplicasOf(Tag)[2]];
 
-    /// <summary>A node that is no replica of the tag.</summary>
+    /// <summary>A node that is not a replica of the tag's partition.</summary>
     public LoopNode Outsider => Nodes.First(node => !node.ReplicasOf(Tag).Contains((ushort)node.Index));
 
     public List<(int From, int To, PeerMessageKind Kind, ushort Partition, byte[] Body)> Messages { get; } = [];
 
-    /// <summary>Every home seems to answer that it does not know the outcome, so every envelope is settled.</summary>
+    /// <summary>
+    /// If set, every reply from a home is replaced with "outcome unknown", so that the sender must consult the request
+    /// record.
+    /// </summary>
     public bool LosesResults { get; set; }
 
     public IEnumerable<EnvelopeOutcome> Outcomes =>
@@ -74,7 +81,9 @@ internal sealed class HomeCluster
         }
     }
 
-    /// <summary>A call of a script as one line. Tabs replace its spaces, which would separate arguments.</summary>
+    /// <summary>
+    /// Formats a script call as one line. Tabs replace the script's spaces, which would separate arguments.
+    /// </summary>
     public static string Eval(string script, params string[] keys) =>
         string.Join(' ', ["EVAL", script.Replace(' ', '\t'), $"{keys.Length}", .. keys]);
 
@@ -87,7 +96,9 @@ internal sealed class HomeCluster
 
     private void Observe(LoopNode node) => node.Interceptor = new Recorder(this, node.Index);
 
-    /// <summary>Waits until the catch-ups of the start are too old to prevent early commits.</summary>
+    /// <summary>
+    /// Waits until the catch-ups at startup are old enough that peers may commit along with their votes.
+    /// </summary>
     public void AllowEarlyCommits() => Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
 
     /// <summary>Sends a pipeline, and lets time pass until all of it is answered.</summary>
@@ -98,7 +109,9 @@ internal sealed class HomeCluster
         return node.TakeOutput();
     }
 
-    /// <summary>Also hands a change such as SWAPDB to the node's control plane, as the server does.</summary>
+    /// <summary>
+    /// Sends a pipeline, and hands a cluster change such as SWAPDB to the node's control plane, as the server does.
+    /// </summary>
     public void Send(LoopNode node, params string[] commands)
     {
         List<OperatorRequest> changes = ((TestHost)Loop.Surroundings).ChangesAsked;
@@ -118,7 +131,9 @@ internal sealed class HomeCluster
         return hops;
     }
 
-    /// <summary>Returns the virtual time that has passed, in milliseconds.</summary>
+    /// <summary>
+    /// Lets time pass until all commands are answered, and returns the virtual milliseconds that this took.
+    /// </summary>
     public int AwaitReplies(LoopNode node)
     {
         Loop.Run();

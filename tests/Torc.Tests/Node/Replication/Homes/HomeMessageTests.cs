@@ -10,7 +10,11 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>The formats of envelopes, their replies, routes and request records.</summary>
+/// <summary>
+/// Tests the formats that nodes use to run transactions at their home, the shard that serves a set of busy keys:
+/// envelopes (batches of transactions), their replies, routes (from keys to homes) and request records (stored
+/// results).
+/// </summary>
 public sealed class HomeMessageTests
 {
     private const string IdBytes = "01000000000000000200000000000000";

@@ -8,7 +8,10 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>Random transactions get the same replies through a home as on a single node.</summary>
+/// <summary>
+/// Checks that random transactions get the same replies as on a single node when they are sent in envelopes to their
+/// home, the shard that runs all transactions on a set of busy keys.
+/// </summary>
 public sealed class HomeTwinTests
 {
     private const int Steps = 350;

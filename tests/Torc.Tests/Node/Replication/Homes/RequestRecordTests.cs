@@ -8,7 +8,11 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>Request records keep their version for good, and users never notice them.</summary>
+/// <summary>
+/// Tests that request records keep their version permanently, and are invisible to users. A request record is an
+/// internal row with the results of an envelope, a batch of transactions that a node has sent to the shard that serves
+/// their keys (the home).
+/// </summary>
 public sealed class RequestRecordTests
 {
     private const string Key = Tag + "n";

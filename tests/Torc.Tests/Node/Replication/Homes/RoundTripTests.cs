@@ -3,10 +3,15 @@ using static Torc.Tests.Node.Replication.Homes.HomeCluster;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>Round trips between nodes with four shards and <c>durability always</c>.</summary>
+/// <summary>
+/// Counts the round trips of transactions on nodes with four shards and <c>durability always</c>. The home is the
+/// coordinator of the hash tag. In an early commit, peers accept the commit together with their votes.
+/// </summary>
 public sealed class RoundTripTests
 {
-    /// <summary>With a single key, it would commit as a compare-and-set.</summary>
+    /// <summary>
+    /// A script that commits as a write batch. With a single key, it would commit as a compare-and-set.
+    /// </summary>
     private static readonly string InBatch = Eval("redis.call('GET', '{q}2') return redis.call('INCR', KEYS[1])", Tag);
 
     private static readonly string[][] Transactions =

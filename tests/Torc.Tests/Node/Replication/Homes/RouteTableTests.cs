@@ -3,6 +3,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
+/// <summary>
+/// Tests the table of routes. A route sends all transactions on a busy key (identified by its hash, the gate key) to
+/// the coordinator of one partition, their home.
+/// </summary>
 public sealed class RouteTableTests
 {
     /// <summary>Each shard has its own clock, so two shards of a node can create routes of the same age.</summary>

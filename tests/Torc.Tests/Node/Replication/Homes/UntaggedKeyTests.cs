@@ -10,7 +10,10 @@ using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Replication.Homes;
 
-/// <summary>Busy keys that a hash tag would make faster are reported on every node, and no other keys are.</summary>
+/// <summary>
+/// Tests that every node reports the busy keys that a hash tag would make faster, and no other keys. Busy keys that are
+/// used together share a route, which sends their transactions to one shard.
+/// </summary>
 public sealed class UntaggedKeyTests
 {
     private const int SustainedMs = 2 * UntaggedKeyDetector.WindowMs;

@@ -8,7 +8,10 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Where requests are many, long or large, or memory is full, a hot key answers what a cold one does.</summary>
+/// <summary>
+/// Tests that a hot key, whose requests are coalesced into batches, gives the same replies as a cold key under long
+/// pipelines, large replies and full memory.
+/// </summary>
 public sealed class CrowdedKeyTests
 {
     [Fact]
@@ -97,7 +100,7 @@ public sealed class CrowdedKeyTests
         cluster.Run();
 
         node.TakeReplies().Count.ShouldBe(40);
-        node.Call("GET", "k").ShouldBe("$1 2", "it was appended to an earlier value");
+        node.Call("GET", "k").ShouldBe("$1 2", "the APPEND ran before the pipeline's last SET");
     }
 
     private static string[] Repeated(int count, params string[] commands) => [.. Enumerable.Repeat(commands, count).SelectMany(static some => some)];

@@ -6,7 +6,9 @@ using Torc.Tests.Node.Clients.Access;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Hot keys are found among many others, and told to those who may see them.</summary>
+/// <summary>
+/// Tests that hot keys are detected among many other keys, and shown only to users who may read them.
+/// </summary>
 public sealed class FindingTests
 {
     [Fact]
@@ -18,8 +20,12 @@ public sealed class FindingTests
         node.Call("SET", "large", new string('x', 10_000));
         for (int tick = 0; tick < 300; tick++, cluster.Elapse(20))
         {
-            // 25,000 in a second, in a rhythm that a fixed gap between samples would fall for
-            node.SendAll(Enumerable.Range(0, 500).Select(place => place % 4 == 0 ? "GET read" : place % 10 == 1 ? "INCR written" : place % 50 == 3 ? "GET large" : $"GET cold{random.Below(1_000_000)}"));
+            // Send 25,000 requests per second, in a periodic pattern that would bias sampling at fixed intervals.
+            node.SendAll(Enumerable.Range(0, 500).Select(place =>
+                place % 4 == 0 ? "GET read"
+                : place % 10 == 1 ? "INCR written"
+                : place % 50 == 3 ? "GET large"
+                : $"GET cold{random.Below(1_000_000)}"));
             node.TakeOutputBytes();
         }
 
@@ -54,7 +60,9 @@ public sealed class FindingTests
 
         RespValue answer = cluster.Ask(0, "TORC.HOTKEYS");
 
-        answer["keys"]!.Items.Select(static key => (key["key"]!.Text, key["db"]!.Integer, key["reads"]!.Integer > 0, key["writes"]!.Integer > 0)).ShouldBe([("all", 2, true, true), ("here", 2, true, false)]);
+        answer["keys"]!.Items.Select(static key =>
+            (key["key"]!.Text, key["db"]!.Integer, key["reads"]!.Integer > 0, key["writes"]!.Integer > 0))
+            .ShouldBe([("all", 2, true, true), ("here", 2, true, false)]);
         answer["missing-nodes"]!.Items.Select(static node => node.Integer).ShouldBe([2]);
         cluster.Ask(0, "TORC.HOTKEYS LOCAL COUNT 1 BY bytes")["keys"]!.Items.ShouldHaveSingleItem()["key"]!.Text.ShouldBe("here");
     }
@@ -64,14 +72,16 @@ public sealed class FindingTests
     {
         var cluster = new LoopCluster(1);
         string cut = "ada:" + new string('x', 200);
-        cluster[0].Node.Access.UseFile(new MemoryUserFile("user default on nopass ~* +@all\nuser ada on nopass ~ada:* %W~bob:* +hotkeys +torc.hotkeys\nuser eve on nopass ~*x +hotkeys")).ShouldBeNull();
+        cluster[0].Node.Access.UseFile(new MemoryUserFile(
+            "user default on nopass ~* +@all\nuser ada on nopass ~ada:* %W~bob:* +hotkeys +torc.hotkeys\n"
+            + "user eve on nopass ~*x +hotkeys")).ShouldBeNull();
         cluster[0].CallTogether([.. "GET bob:1".Times(30), .. "GET ada:1".Times(20), $"GET {cut}"]);
 
         cluster[0].Call("AUTH", "ada", "any");
         Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBe(["ada:1", cut[..128]]);
         cluster.Ask(0, "TORC.HOTKEYS")["keys"]!.Items.Select(static key => key["key"]!.IsNull).ShouldBe([true, false, false]);
         cluster[0].Call("AUTH", "eve", "any");
-        Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBeEmpty("how a name ends that was cut is not known");
+        Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBeEmpty("a truncated name cannot be matched against a suffix");
     }
 
     [Fact]
@@ -87,8 +97,10 @@ public sealed class FindingTests
             .ShouldBe("-ERR hotkey tracking session already in progress -ERR hotkey tracking session in progress, stop tracking first +OK $-1");
 
         node.Call("HOTKEYS", "GET").ShouldBe(
-            "*1 *24 $15 tracking-active :0 $12 sample-ratio :1 $14 selected-slots *1 *2 :0 :16383 $25 all-commands-all-slots-us :2022 $32 net-bytes-all-commands-all-slots :25345 "
-            + $"$29 collection-start-time-unix-ms :{cluster.WallMs - 100} $22 collection-duration-ms :100 $22 total-cpu-time-user-ms :0 $21 total-cpu-time-sys-ms :0 $15 total-net-bytes :25345 "
+            "*1 *24 $15 tracking-active :0 $12 sample-ratio :1 $14 selected-slots *1 *2 :0 :16383 "
+            + "$25 all-commands-all-slots-us :2022 $32 net-bytes-all-commands-all-slots :25345 "
+            + $"$29 collection-start-time-unix-ms :{cluster.WallMs - 100} $22 collection-duration-ms :100 "
+            + "$22 total-cpu-time-user-ms :0 $21 total-cpu-time-sys-ms :0 $15 total-net-bytes :25345 "
             + "$14 by-cpu-time-us *4 $1 a :2000 $1 b :20 $12 by-net-bytes *4 $1 a :25000 $1 b :320");
         node.Call("HOTKEYS", "RESET").ShouldBe("+OK");
         Names(cluster.Ask(0, "HOTKEYS GET")).ShouldContain("before");
@@ -105,7 +117,8 @@ public sealed class FindingTests
         RespValue report = cluster.Ask(0, "HOTKEYS GET").Items[0];
 
         report["selected-slots"]!.Items.Select(static range => string.Join('-', range.Items.Select(static slot => slot.Integer))).ShouldBe(["7-8", "15495"]);
-        (report["tracking-active"]!.Integer, report["net-bytes-all-commands-selected-slots"]!.Integer, report["net-bytes-all-commands-all-slots"]!.Integer).ShouldBe((0, 25, 50));
+        (report["tracking-active"]!.Integer, report["net-bytes-all-commands-selected-slots"]!.Integer,
+            report["net-bytes-all-commands-all-slots"]!.Integer).ShouldBe((0, 25, 50));
         report["by-cpu-time-us"].ShouldBeNull();
     }
 
@@ -127,5 +140,7 @@ public sealed class FindingTests
 
     private static string NameOf(HotKey key) => Encoding.UTF8.GetString(key.Name);
 
-    private static IEnumerable<string> Names(RespValue report) => report.Items[0]["by-net-bytes"]!.Items.Where(static (_, place) => place % 2 == 0).Select(static name => name.Text);
+    private static IEnumerable<string> Names(RespValue report) =>
+        report.Items[0]["by-net-bytes"]!.Items.Where(static (_, place) => place % 2 == 0)
+        .Select(static name => name.Text);
 }

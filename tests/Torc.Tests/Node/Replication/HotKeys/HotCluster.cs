@@ -8,7 +8,7 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Five nodes with three copies, on which a few requests make a key hot.</summary>
+/// <summary>Helpers for a cluster of five nodes with three replicas, on which a few requests make a key hot.</summary>
 internal static class HotCluster
 {
     public const string Key = "k";
@@ -19,7 +19,7 @@ internal static class HotCluster
         5, order: PipelineOrder.Key, options: new NodeOptions { HotKeys = options ?? Eager },
         storage: new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections(rowBytesMin: 20_000) });
 
-    /// <summary>A replica of the key that does not coordinate its changes, or a node that is none.</summary>
+    /// <summary>Returns a replica of the key that is not its coordinator, or a node that is not a replica.</summary>
     public static LoopNode NodeOf(this LoopCluster cluster, bool isReplica) =>
         cluster[isReplica ? cluster[0].ReplicasOf(Key)[1] : Enumerable.Range(0, 5).First(node => !cluster[0].ReplicasOf(Key).Contains((ushort)node))];
 
@@ -34,7 +34,7 @@ internal static class HotCluster
         node.Node.HotKeys.Coalescing.Keys.ShouldBe(1);
     }
 
-    /// <summary>Sends a pipeline, and carries no frame.</summary>
+    /// <summary>Sends a pipeline without delivering any messages between nodes.</summary>
     public static void SendAll(this LoopNode node, params IEnumerable<string> commands)
     {
         using var bytes = new ByteWriter();
@@ -62,7 +62,7 @@ internal static class HotCluster
         return cluster[node].TakeReplies().ShouldHaveSingleItem();
     }
 
-    /// <summary>Carries frames until nothing moves; how many hops that took.</summary>
+    /// <summary>Delivers messages until none is left, and returns the number of hops that this took.</summary>
     public static int CountHops(this LoopCluster cluster)
     {
         int hops = 0;

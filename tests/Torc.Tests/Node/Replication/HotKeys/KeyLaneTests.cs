@@ -4,7 +4,10 @@ using Torc.Node.Replication.Notifications;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Changes of a hot key travel together, and each client is answered as if they had not.</summary>
+/// <summary>
+/// Tests the lane of a hot key, the queue in which its writes are coalesced. Each client must get the same reply as if
+/// its command had run alone.
+/// </summary>
 public sealed class KeyLaneTests
 {
     private readonly LoopCluster _cluster = HotCluster.Make();
@@ -128,7 +131,10 @@ public sealed class KeyLaneTests
         subscriber.TakeReplies().Select(static message => message.Items[2].Text).ShouldBe(["incrby", "incrby", "set", "set"]);
     }
 
-    /// <summary>The same pipelines go to a single node, which tames nothing. Lanes open and close all the time, also between a session's look and its request.</summary>
+    /// <summary>
+    /// The reference is a single node, which coalesces nothing. Lanes open and close constantly, even between a
+    /// session's check for a lane and the arrival of its request.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -158,7 +164,8 @@ public sealed class KeyLaneTests
                 cluster.Elapse(20);
             node.TakeOutput().ShouldBe(twin.CallTogether([.. commands]), $"round {round}: {string.Join(" | ", commands)}");
         }
-        Enumerable.Range(0, 5).Select(node => cluster[node].Node.HotKeys.Coalescing).ShouldAllBe(static spared => spared.Reads > 0 && spared.Writes + spared.Increments > 0);
+        Enumerable.Range(0, 5).Select(node => cluster[node].Node.HotKeys.Coalescing)
+            .ShouldAllBe(static spared => spared.Reads > 0 && spared.Writes + spared.Increments > 0);
     }
 
     private static string Draw(SeededRandom random)

@@ -41,7 +41,9 @@ public sealed class RefusedWriteTests
         Codes(cluster.Pipeline(0, $"SET k {Large}|GET k|SET k 1|GET k")).ShouldBe(["-OOM", "$1", "+OK", "$1"]);
     }
 
-    /// <summary>Commands that free memory may use the reserve; commands that are written with them may not.</summary>
+    /// <summary>
+    /// Commands that free memory may use the memory reserve, but other commands in the same batch may not.
+    /// </summary>
     [Fact]
     public void A_push_that_does_not_fit_is_refused_although_it_is_written_with_a_pop()
     {

@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Reads of a hot key share rounds, and see all that was acknowledged before they came.</summary>
+/// <summary>
+/// Tests that concurrent reads of a hot key share one quorum round, yet see every write that was acknowledged before
+/// they arrived.
+/// </summary>
 public sealed class SharedReadTests
 {
     private readonly LoopCluster _cluster = HotCluster.Make();
@@ -23,7 +26,7 @@ public sealed class SharedReadTests
         _cluster.Run();
 
         node.TakeOutput().ShouldBe(string.Join(' ', $"$5000 {value} :5000".Times(20)));
-        (TimesAsked - asked).ShouldBe(2, "one round for the first turn, and one for all that came meanwhile");
+        (TimesAsked - asked).ShouldBe(2, "one round for the first pipeline, and one for all that waited behind it");
         (_cluster.BytesSent - sent).ShouldBeLessThan(1_000);
         (node.Node.Keys.Hits - hits).ShouldBe(40);
     }

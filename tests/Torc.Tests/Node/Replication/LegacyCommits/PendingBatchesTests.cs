@@ -9,14 +9,17 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.LegacyCommits;
 
-/// <summary>Sets of changes that a coordinator left with some copies.</summary>
+/// <summary>
+/// Tests write batches of the legacy commit protocol that a coordinator has left undecided on some replicas.
+/// </summary>
 public sealed class PendingBatchesTests
 {
     private readonly LoopCluster _cluster = new(nodes: 2, copies: 2);
 
     /// <summary>
-    /// Each copy has another set of one key. The older set was over, but its copy crashed before that was in its log. The newer one counts only with both copies: if each waited for the other,
-    /// nobody could use the key again.
+    /// The two replicas have different pending batches that share a key. The older batch had ended, but its replica
+    /// crashed before logging that. The newer batch needs both replicas, so if each batch waited for the other, the key
+    /// would stay locked forever.
     /// </summary>
     [Fact]
     public void A_copy_with_an_older_set_does_not_hold_up_a_newer_one()
@@ -38,7 +41,9 @@ public sealed class PendingBatchesTests
         Shard shard = _cluster[node].Node.Shards[_cluster[node].Node.ShardOf(partition)];
         BatchEntry[] parts = [.. keys.Select(key => Part(key, shard.Clock.Stamp(_cluster.Now, Version.None), number))];
         _cluster.Elapse(10);
-        return shard.Batches.Take(new WriteBatch(new RequestId(9, (ulong)_cluster.WallMs << 16), partition, parts), (ushort)node, isHere: false, finished: null).Outcome;
+        return shard.Batches.Take(
+            new WriteBatch(new RequestId(9, (ulong)_cluster.WallMs << 16), partition, parts),
+            (ushort)node, isHere: false, finished: null).Outcome;
     }
 
     private static BatchEntry Part(string key, Version stamp, int value)

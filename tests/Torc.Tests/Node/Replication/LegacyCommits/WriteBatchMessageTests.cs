@@ -18,7 +18,9 @@ public sealed class WriteBatchMessageTests
         WriteBatchMessage.TryRead(Message(BatchStep.Store), out WriteBatchMessage read).ShouldBeTrue();
 
         (read.Operation, read.Step, read.Name).ShouldBe((9UL, BatchStep.Store, Name));
-        read.Batch!.Entries.Select(static part => (part.Keyspace, Text(part.Key), part.Stamp, Text(part.View().Value))).ShouldBe([(0, "a", At(80), "one"), (1, "b", At(81), "")]);
+        read.Batch!.Entries
+            .Select(static part => (part.Keyspace, Text(part.Key), part.Stamp, Text(part.View().Value)))
+            .ShouldBe([(0, "a", At(80), "one"), (1, "b", At(81), "")]);
         WriteBatchMessage.TryRead(Message(BatchStep.End), out read).ShouldBeTrue();
         (read.Name, read.Batch).ShouldBe((Name, null));
     }
@@ -34,7 +36,7 @@ public sealed class WriteBatchMessageTests
         WriteBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, [.. body, 0]), out _).ShouldBeFalse();
     }
 
-    /// <summary>Whatever comes is taken or refused, and what is taken can be used.</summary>
+    /// <summary>A corrupt message must be either rejected or decoded into entries that are safe to use.</summary>
     [Fact]
     public void Turned_bits_do_no_harm()
     {
@@ -61,7 +63,11 @@ public sealed class WriteBatchMessageTests
         RowWriter.String(first, At(80), "one"u8, 0);
         using var second = new ByteWriter();
         RowWriter.Tombstone(second, At(81));
-        var set = new WriteBatch(Name, Partition, [new BatchEntry(0, [(byte)'a'], At(80), first.Written.ToArray()), new BatchEntry(1, [(byte)'b'], At(81), second.Written.ToArray())]);
+        var set = new WriteBatch(Name, Partition,
+        [
+            new BatchEntry(0, [(byte)'a'], At(80), first.Written.ToArray()),
+            new BatchEntry(1, [(byte)'b'], At(81), second.Written.ToArray())
+        ]);
         var to = new PeerBuffer();
         WriteBatchMessage.Write(to, 9, step, set);
         var reader = new PeerMessageReader(to.Seal()[PeerFrame.HeaderBytes..]);

@@ -6,7 +6,7 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Changes that wait for one key are written together.</summary>
+/// <summary>Tests that read-modify-write commands that queue for the same key are replicated in one batch.</summary>
 public sealed class BatchedUpdateTests
 {
     private const int PerNode = 150;
@@ -17,7 +17,10 @@ public sealed class BatchedUpdateTests
         LargeRows = new LargeCollections(rowBytesMin: 1_000),
     }, order: PipelineOrder.Key);
 
-    /// <summary>Each by itself would take a round trip. Its answer shows its place in the one order that there is.</summary>
+    /// <summary>
+    /// Without batching, each command would take a round trip. The distinct replies show that all commands ran in a
+    /// single order.
+    /// </summary>
     [Theory]
     [InlineData("INCR k")]
     [InlineData("RPUSH k x")]
@@ -29,7 +32,7 @@ public sealed class BatchedUpdateTests
         AllAnswers().ShouldBe(Enumerable.Range(1, 3 * PerNode).Select(static n => $":{n}").Order(StringComparer.Ordinal));
     }
 
-    /// <summary>A collection in pages is changed edit by edit.</summary>
+    /// <summary>A large collection is replicated as a sequence of edits instead of as one row.</summary>
     [Theory]
     [InlineData("ZADD", "ZINCRBY big 1 m7", "ZSCORE big m7")]
     [InlineData("HSET", "HINCRBY big m7 1", "HGET big m7")]
@@ -48,7 +51,6 @@ public sealed class BatchedUpdateTests
             _cluster[node].Call(read.Split(' ')).ShouldEndWith($" {(3 * PerNode) + 1}");
     }
 
-    /// <summary>What depends on the value finds what those in front of it made; what finds nothing to do says so.</summary>
     [Fact]
     public void See_what_is_in_front_of_them()
     {
@@ -61,7 +63,10 @@ public sealed class BatchedUpdateTests
         _cluster[1].Call("SMEMBERS", "s").ShouldStartWith("*2");
     }
 
-    /// <summary>The log is full when the first change is to be written, and when there is room that finds nothing to do any more. Those that would have gone with it are made all the same.</summary>
+    /// <summary>
+    /// The log is full when the SET XX is about to be written. By the time there is space, the key has expired, so the
+    /// SET changes nothing. The APPEND that was batched with it must still be applied.
+    /// </summary>
     [Fact]
     public void Are_not_forgotten_when_the_first_one_has_nothing_to_do_after_all()
     {
@@ -88,7 +93,7 @@ public sealed class BatchedUpdateTests
         cluster[here].CallPatiently("GET", "k").ShouldBe("$1 y");
     }
 
-    /// <summary>All three go in one write. Nobody answers it, so each runs again.</summary>
+    /// <summary>All three commands share one write. No acknowledgment arrives, so each command is retried.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
@@ -110,7 +115,10 @@ public sealed class BatchedUpdateTests
         _cluster[here].TakeOutput().ShouldBe(":1 :0 :2");
     }
 
-    /// <summary>The removal is answered, but its client's node does not hear of it. What the client sent next goes with a change of somebody else.</summary>
+    /// <summary>
+    /// The reply to the SREM is lost on the way to the client's node. The client's next command is batched with another
+    /// client's update.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
@@ -154,7 +162,10 @@ public sealed class BatchedUpdateTests
         _cluster[second].Call("SISMEMBER", "k", "m").ShouldBe(":1");
     }
 
-    /// <summary>The write that has it is not answered. Meanwhile the first replica comes back, and gets a later change of the same node.</summary>
+    /// <summary>
+    /// The batch that contains the update is not acknowledged. In the meantime, the first replica returns, and
+    /// coordinates a later update from the same node.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
@@ -181,7 +192,7 @@ public sealed class BatchedUpdateTests
         _cluster[here].CallPatiently("LRANGE", "k", "-3", "-1").ShouldBe("*3 $1 a $1 b $1 c");
     }
 
-    /// <summary>Of the key k; gives its replicas.</summary>
+    /// <summary>Creates a set at key k, and returns the key's replicas.</summary>
     private (int First, int Second, int Third) MakeSet(int fillers)
     {
         ushort[] replicas = _cluster[0].ReplicasOf("k");

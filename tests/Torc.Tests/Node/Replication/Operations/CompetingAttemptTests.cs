@@ -148,7 +148,7 @@ public sealed class CompetingAttemptTests
         }
     }
 
-    /// <summary>Node 0 is the key's usual coordinator.</summary>
+    /// <summary>Creates the cluster and sets a key whose usual coordinator is node 0.</summary>
     private void Start(string value, byte level = ClusterLevel.Newest, bool keepsHints = true)
     {
         NodeOptions options = LoopCluster.TwoRounds with { RepairIntervalMs = 600_000 };

@@ -4,7 +4,10 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>All nodes set one key at once, in pipelines, over links of changing speed. Nothing is broken, so nobody may get an error.</summary>
+/// <summary>
+/// All nodes pipeline writes to one key at once, while messages are delayed at random. No node or link fails, so no
+/// client may get an error.
+/// </summary>
 public class ContendedWriteTests
 {
     private const int Seeds = 60, Steps = 400;
@@ -14,7 +17,7 @@ public class ContendedWriteTests
     [InlineData(5)]
     public void Every_write_is_acknowledged_and_those_of_one_connection_keep_their_order(int nodes)
     {
-        // A write that was outranked once goes on as a change, so none needs a second new stamp.
+        // A superseded write continues as a read-modify-write, so no write needs more than one new timestamp.
         var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, copies: nodes, options: new NodeOptions { RestampsMax = 1 });
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
@@ -45,7 +48,7 @@ public class ContendedWriteTests
             cluster.Elapse(20);
     }
 
-    /// <summary>Its values are its node and a number that rises.</summary>
+    /// <summary>A client whose values consist of its node's index and an increasing number.</summary>
     private sealed class Writer(LoopNode node, string key)
     {
         private readonly List<int?> _sent = []; // the number of a SET; null for a GET
@@ -69,7 +72,9 @@ public class ContendedWriteTests
             string all = $"{_answers} {node.TakeOutput()}";
             all.ShouldNotContain("-TIMEOUT", Case.Sensitive, $"{where}: {all[Math.Max(0, all.IndexOf("-TIMEOUT", StringComparison.Ordinal))..]}");
             var words = new Queue<string>(all.Split(' ', StringSplitOptions.RemoveEmptyEntries));
-            Dictionary<int, int> newest = [], known = []; // reads overlap: what one saw is known from the next write on
+            // Pipelined reads may overlap, so the value that one read saw is a lower bound only for reads that follow
+            // the next write.
+            Dictionary<int, int> newest = [], known = [];
             foreach (int? number in _sent)
             {
                 string first = words.Dequeue();

@@ -3,6 +3,10 @@ using Torc.Tests.Node.Replication.Homes;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
+/// <summary>
+/// Tests reads from a node that is not a replica of the key (the outsider). The read is repeated if the replicas
+/// differ, as they do here because the first replica (the home) misses a write.
+/// </summary>
 public sealed class DirectReadTests
 {
     [Fact]

@@ -1,12 +1,14 @@
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>A change of a large row sends the other copies what differs, when they have what it was made on.</summary>
+/// <summary>
+/// Tests that an update of a large row sends only the difference to replicas that have the previous version.
+/// </summary>
 public sealed class EditedRowTests
 {
     private readonly LoopCluster _cluster = new(3);
     private readonly string _key;
 
-    /// <summary>Node 0 coordinates the key's changes.</summary>
+    /// <summary>Creates a hash whose updates node 0 coordinates.</summary>
     public EditedRowTests()
     {
         _key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name).SequenceEqual(new ushort[] { 0, 1, 2 }));
@@ -31,7 +33,8 @@ public sealed class EditedRowTests
         _cluster[0].Call("HSET", _key, "field:50", "another one").ShouldBe(":0");
         _cluster.Lose(0, 2);
         _cluster.Heal(0, 2);
-        _cluster[0].Call("HSET", _key, "field:60", "a third one").ShouldBe(":0"); // may be over when the copy says what it lacks
+        // This write may finish before the stale replica asks for the whole row, so another one follows.
+        _cluster[0].Call("HSET", _key, "field:60", "a third one").ShouldBe(":0");
         _cluster.Run();
         _cluster[0].Call("HSET", _key, "field:70", "a fourth one").ShouldBe(":0");
         _cluster.Run();
@@ -40,7 +43,7 @@ public sealed class EditedRowTests
         Check("field:70", "a fourth one");
     }
 
-    /// <summary>Each copy has it by itself.</summary>
+    /// <summary>Asserts that each replica has the field's value in its own store.</summary>
     private void Check(string field, string value)
     {
         foreach (int node in new[] { 0, 1, 2 })

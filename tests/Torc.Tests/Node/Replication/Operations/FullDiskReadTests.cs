@@ -5,7 +5,10 @@ namespace Torc.Tests.Node.Replication.Operations;
 
 public sealed class FullDiskReadTests
 {
-    /// <summary>The promise refuses the read's repair, and there is no space to rewrite the row above it.</summary>
+    /// <summary>
+    /// The failed APPEND leaves a Paxos promise on the stale replica, which then rejects the read repair. There is no
+    /// space to rewrite the row with a version above the promise.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

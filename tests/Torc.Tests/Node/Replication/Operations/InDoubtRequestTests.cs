@@ -3,7 +3,10 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>A row names a change for as long as it may run again, wherever it waits, and whatever else its node has made meanwhile.</summary>
+/// <summary>
+/// Tests that a row keeps an update's request ID for as long as the update may be retried, wherever it waits, and
+/// whatever other updates its node completes in the meantime.
+/// </summary>
 public sealed class InDoubtRequestTests
 {
     private const string Key = "{t}list", OtherKey = "{t}other";
@@ -17,11 +20,16 @@ public sealed class InDoubtRequestTests
         (_first, _second, _third) = (replicas[0], replicas[1], replicas[2]);
     }
 
-    /// <summary>A forwarded request times out long before a silent node counts as down.</summary>
+    /// <summary>
+    /// Creates a cluster in which a forwarded request times out long before a silent node counts as down.
+    /// </summary>
     private static LoopCluster NewCluster(byte level) =>
         new(3, options: new NodeOptions { ForwardTimeoutMs = 1_000 }, levelMax: level);
 
-    /// <summary>It finds its key in a set when it begins again. A later change has waited for that set before, and goes first.</summary>
+    /// <summary>
+    /// The retry finds its key locked by a write batch. A later update is already waiting for that batch, and runs
+    /// first.
+    /// </summary>
     [Fact]
     public void One_that_waits_for_a_set_of_changes_is_made_once()
     {
@@ -56,7 +64,10 @@ public sealed class InDoubtRequestTests
         _cluster[_second].CallPatiently("LRANGE", Key, "0", "-1").ShouldBe("*4 $1 a $1 a $1 b $1 c");
     }
 
-    /// <summary>Both come to their first coordinator when the second has made them. The earlier one says nothing of a change that was not there yet.</summary>
+    /// <summary>
+    /// Both updates reach their first coordinator after the second coordinator has applied them. The earlier request
+    /// cannot list the later one as pending, because that one did not exist yet.
+    /// </summary>
     [Fact]
     public void One_behind_a_late_change_that_its_client_named_is_made_once()
     {
@@ -78,7 +89,10 @@ public sealed class InDoubtRequestTests
         _cluster[_third].CallPatiently("LRANGE", Key, "0", "-1").ShouldBe("*3 $1 a $1 b $1 c");
     }
 
-    /// <summary>The second replica coordinates "b" of its own client, which the third takes without being heard. Then the first is back.</summary>
+    /// <summary>
+    /// The second replica coordinates its own client's push of "b". The third replica stores it, but the acknowledgment
+    /// is held back. Then the first replica returns.
+    /// </summary>
     private void PushUnansweredAtSecond()
     {
         _cluster.Kill(_first);

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>A replica is asked for its row, is taken for down, and answers after all.</summary>
+/// <summary>A replica is asked for its row, is then marked as down, and answers anyway.</summary>
 public sealed class LateRowTests
 {
     [Theory]
@@ -16,13 +16,13 @@ public sealed class LateRowTests
         cluster[1].Call("SET", key, "newer").ShouldBe("+OK");
         cluster.Lose(1, 0);
         cluster[0].Send([.. command.Split(' ').Select(word => word == "k" ? key : word)]).ShouldBe("");
-        cluster.Elapse(100); // both are asked for their digests
+        cluster.Elapse(100); // both peers are asked for their digests
         cluster.Heal(1, 0);
         while (cluster.Carry(1, 0))
         {
         }
 
-        cluster[0].LinkDown(1); // as after a silence: what is on its way still comes
+        cluster[0].LinkDown(1); // as after a heartbeat timeout, so messages in flight still arrive
         cluster[0].LinkUp(1);
         cluster.Elapse(500);
 

@@ -8,7 +8,11 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Updates of large rows and of rows on disk, from a node that is not one of their replicas.</summary>
+/// <summary>
+/// Tests updates of large rows and of rows on disk, from a node that is not one of their replicas (the outsider). The
+/// key's coordinator (the home) proposes the result to its peers in one round. For a large row it proposes an edit,
+/// which is only the difference from the previous row (the base).
+/// </summary>
 public sealed class NonReplicaRowTests
 {
     private const string Key = HomeCluster.Tag;
@@ -199,7 +203,10 @@ public sealed class NonReplicaRowTests
             cluster.Run(replica, "TORC.CONSISTENCY READ ONE", read).ShouldBe($"+OK {value}");
     }
 
-    /// <summary>Unless the row is recent, its last writer may no longer skip the quorum read.</summary>
+    /// <summary>
+    /// Creates a cluster with the given kind of row. If the row is recent, the node that wrote it last may skip the
+    /// quorum read of the next update.
+    /// </summary>
     private static HomeCluster With(Row row, bool isRecent = false)
     {
         bool isOnDisk = row is Row.SmallOnDisk or Row.String10KOnDisk or Row.PagedHash;

@@ -6,7 +6,10 @@ using Torc.Tests.Node.Replication.Homes;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Commands on one key from a node that is not one of its replicas.</summary>
+/// <summary>
+/// Tests single-key commands from a node that is not a replica of the key (the outsider). The home is the key's
+/// coordinator, which proposes the result of an update to its peers in one round.
+/// </summary>
 public sealed class NonReplicaTests
 {
     private const string Key = HomeCluster.Tag;

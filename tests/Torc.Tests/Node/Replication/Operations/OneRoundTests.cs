@@ -11,7 +11,11 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Updates that the client's node commits in one round trip. Node 0 is the key's usual coordinator.</summary>
+/// <summary>
+/// Tests updates that the client's node commits in one round trip. The node runs the command on its own row (the base),
+/// and proposes the result to both peers. If they refuse, it falls back to Paxos at the key's usual coordinator, node
+/// 0.
+/// </summary>
 public sealed class OneRoundTests
 {
     private static readonly NodeOptions NoRepair = new() { RepairIntervalMs = 600_000 };
@@ -190,7 +194,7 @@ public sealed class OneRoundTests
         _cluster[2].LiveRecords().ShouldBe(0);
     }
 
-    /// <summary>A tombstone or base at 0 is an absent row.</summary>
+    /// <summary>A tombstone or base with timestamp 0 stands for an absent row.</summary>
     [Theory]
     [InlineData(0, 9, 5, false, 0, true)] // the base was deleted, and the tombstone collected
     [InlineData(0, 4, 5, false, 4, false)] // the replica has only missed the base

@@ -2,13 +2,15 @@ using System.Globalization;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Changes that depend on the old value, among writes and coordinators that know nothing of each other.</summary>
+/// <summary>
+/// Tests read-modify-write commands that race with plain writes, and with other coordinators of the same key.
+/// </summary>
 public sealed class ReadModifyWriteTests
 {
     private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
-    /// <summary>Node 0 coordinates the key's changes while it is there.</summary>
+    /// <summary>Chooses a key whose updates node 0 coordinates while it is up.</summary>
     public ReadModifyWriteTests() =>
         _key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name).SequenceEqual(new ushort[] { 0, 1, 2 }));
 
@@ -21,7 +23,7 @@ public sealed class ReadModifyWriteTests
         _cluster[0].Send("INCR", _key).ShouldBe("");
         for (int moves = 0; moves < 12; moves++)
         {
-            // At each moment of the change's way.
+            // Each iteration sends the SET one step later in the progress of the INCR.
             string written = ((moves + 1) * 100).ToString(CultureInfo.InvariantCulture);
             _cluster[2].Send("SET", _key, written);
             while (_cluster[2].TakeOutput() is "" && _cluster.RunOnce())
@@ -39,7 +41,10 @@ public sealed class ReadModifyWriteTests
         }
     }
 
-    /// <summary>One copy took the write before it was asked for the change, another one after it promised to take nothing so old; and it is the one whose answer comes first.</summary>
+    /// <summary>
+    /// One replica stores the SET before the INCR reads from it. Another replica gets the SET after promising the INCR
+    /// to reject older writes, and its refusal arrives first.
+    /// </summary>
     [Fact]
     public void A_write_that_a_change_counted_on_is_not_made_again_above_it()
     {
@@ -80,11 +85,11 @@ public sealed class ReadModifyWriteTests
         }
         string[] told = [.. numbers.Where(static reply => reply.StartsWith(':'))];
         told.Distinct().Count().ShouldBe(told.Length, string.Join(' ', numbers));
-        told.Length.ShouldBe(numbers.Count, "nobody is told TIMEOUT: " + string.Join(' ', numbers));
+        told.Length.ShouldBe(numbers.Count, "no client may get TIMEOUT: " + string.Join(' ', numbers));
         _cluster[2].Call("GET", _key).ShouldEndWith(numbers.Count.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Whatever the coordinator had done when it died.</summary>
+    /// <summary>Kills the coordinator after the given number of message deliveries.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -119,7 +124,7 @@ public sealed class ReadModifyWriteTests
         _cluster[2].Call("GET", _key).ShouldEndWith("one");
     }
 
-    /// <summary>Its coordinator is gone, and one of the copies promised it to take nothing older.</summary>
+    /// <summary>The update's coordinator dies after one replica has promised it to reject older writes.</summary>
     [Fact]
     public void Reads_and_writes_go_on_after_a_change_that_was_left_half_done()
     {
@@ -143,7 +148,7 @@ public sealed class ReadModifyWriteTests
         first.Call("TORC.REQUEST", "a", "INCRBY", "k", "5").ShouldBe(":5");
         last.Call("torc.request", "a", "INCRBY", "k", "5").ShouldBe(":5");
         first.Call("TORC.REQUEST", "b", "INCRBY", "k", "5").ShouldBe(":10");
-        last.Call("TORC.REQUEST", "a", "INCRBY", "k", "5").ShouldBe(":5", "others came since");
+        last.Call("TORC.REQUEST", "a", "INCRBY", "k", "5").ShouldBe(":5", "later requests do not erase the ID");
         last.Call("TORC.REQUEST", "c", "SET", "k", "1").ShouldBe("+OK");
         last.Call("INCR", "k").ShouldBe(":2");
         first.Call("TORC.REQUEST", "c", "SET", "k", "1").ShouldBe("+OK");

@@ -7,17 +7,22 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>Changes that several nodes run, or that a client sends again.</summary>
+/// <summary>
+/// Tests that a read-modify-write takes effect once, even if several coordinators attempt it or a client resends it.
+/// Rows record the request IDs of recent updates for this purpose.
+/// </summary>
 public sealed class RepeatedChangeTests
 {
     private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
-    /// <summary>Node 0 coordinates the key's changes while it is there.</summary>
+    /// <summary>Chooses a key whose updates node 0 coordinates while it is up.</summary>
     public RepeatedChangeTests() =>
         _key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name).SequenceEqual(new ushort[] { 0, 1, 2 }));
 
-    /// <summary>The first INCR never counted; a plain SET took its half-done row away at its coordinator.</summary>
+    /// <summary>
+    /// The first attempt of the INCR reaches only its coordinator's replica, where a plain SET then replaces it.
+    /// </summary>
     [Fact]
     public void A_half_done_change_that_a_plain_write_replaced_does_not_count()
     {
@@ -39,12 +44,14 @@ public sealed class RepeatedChangeTests
         _cluster.Elapse(5_000);
         told += _cluster[0].TakeOutput();
         (second, set, value).ShouldBe((":1", "+OK", "$3 100"));
-        told.ShouldBe(":101", "what it did at first only one copy had");
+        told.ShouldBe(":101", "only one replica had the first attempt");
         _cluster[2].Call("GET", _key).ShouldBe("$3 101");
     }
 
-    /// <summary>Of the two copies that had the change one remembers it, and the other still has its row.</summary>
-    /// <remarks>Turns decide which of the two is asked first.</remarks>
+    /// <summary>
+    /// Two replicas stored the DEL. One remembers its request ID after the SET, and the other still has its row.
+    /// </summary>
+    /// <remarks>The number of extra ticks decides which of the two is asked first.</remarks>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -95,7 +102,9 @@ public sealed class RepeatedChangeTests
         cluster[2].CallPatiently("GET", _key).ShouldBe("$10 new-second");
     }
 
-    /// <summary>Nodes 1 and 2 make the change. Its first coordinator gets it late, and has long taken node 1 for dead.</summary>
+    /// <summary>
+    /// Nodes 1 and 2 commit the DEL. Its first coordinator receives it late, and has long considered node 1 dead.
+    /// </summary>
     [Fact]
     public void A_late_run_does_not_make_again_what_a_copy_that_it_is_cut_off_from_has_made()
     {
@@ -116,7 +125,10 @@ public sealed class RepeatedChangeTests
         cluster[2].Call("GET", key).ShouldBe("$3 new");
     }
 
-    /// <summary>Its first coordinator gets it late and has missed the flush, with which the other copies forgot the change.</summary>
+    /// <summary>
+    /// The first coordinator receives the update late, and has missed the flush that erased the request ID on the other
+    /// replicas.
+    /// </summary>
     [Fact]
     public void A_late_run_does_not_make_again_what_was_flushed()
     {
@@ -141,7 +153,7 @@ public sealed class RepeatedChangeTests
         cluster[2].CallPatiently("GET", _key).ShouldBe("$3 new");
     }
 
-    /// <summary>Full memory collects tombstones sooner than a change may run again.</summary>
+    /// <summary>When memory is full, tombstones are collected while their deletes may still be retried.</summary>
     [Fact]
     public void A_delete_is_made_once_though_its_tombstone_was_collected()
     {
@@ -157,7 +169,10 @@ public sealed class RepeatedChangeTests
         cluster[2].Call("GET", _key).ShouldBe("$3 new");
     }
 
-    /// <summary>The clock of the client's node was ahead, and shows the same time again in its next run.</summary>
+    /// <summary>
+    /// Request IDs come from the clock. The clock of the client's node was ahead, and shows the same time again after
+    /// the restart.
+    /// </summary>
     [Fact]
     public void A_change_after_a_restart_is_not_taken_for_one_before_it()
     {
@@ -178,7 +193,10 @@ public sealed class RepeatedChangeTests
     private static string KeyOfFirstThree(LoopCluster cluster) =>
         Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => cluster[0].ReplicasOf(name) is [0, 1, 2] or [0, 2, 1]);
 
-    /// <summary>It waits at its first coordinator behind a change that reads the row only when another node has made it.</summary>
+    /// <summary>
+    /// The INCR waits at its first coordinator behind an INCRBY, which reads the row only after another node has
+    /// committed the INCR.
+    /// </summary>
     [Fact]
     public void A_change_that_was_made_elsewhere_does_not_join_the_one_in_front_of_it()
     {
@@ -209,7 +227,7 @@ public sealed class RepeatedChangeTests
             _cluster[0].Call("TORC.REQUEST", "a", "SET", _key, "me", "NX", "PX", "1000").ShouldBe("+OK");
             _cluster.Elapse(waits);
             _cluster[0].Call("TORC.REQUEST", "a", "SET", _key, "me", "NX", "PX", "1000").ShouldBe("+OK");
-            _cluster[0].Call("GET", _key).ShouldBe("$-1", "made once: it is over long ago");
+            _cluster[0].Call("GET", _key).ShouldBe("$-1", "the key was set only once, and has expired");
             return;
         }
         _cluster[0].Call("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":1");
@@ -218,7 +236,7 @@ public sealed class RepeatedChangeTests
         _cluster[0].Call("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":1");
     }
 
-    /// <summary>A change with a client's name in front of others of the node.</summary>
+    /// <summary>An update with a client's request ID precedes other updates from the same node.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -241,7 +259,9 @@ public sealed class RepeatedChangeTests
         (_cluster[1].TakeOutput() + " = " + _cluster[2].Call("GET", _key)).ShouldBe(":2 :3 :4 = $1 4");
     }
 
-    /// <summary>A node that ended has forgotten what it gave to others, where that may run again.</summary>
+    /// <summary>
+    /// A restarted node no longer knows which updates it has forwarded, and other coordinators may still run them.
+    /// </summary>
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 2)]
@@ -275,7 +295,7 @@ public sealed class RepeatedChangeTests
         return count;
     }
 
-    /// <summary>More than are told one by one.</summary>
+    /// <summary>More updates are in flight than their node can list individually to the coordinator.</summary>
     [Theory]
     [InlineData(50)]
     [InlineData(200)]
@@ -299,7 +319,7 @@ public sealed class RepeatedChangeTests
         _cluster.Elapse(5_000);
         told.Split(' ').Distinct().Count().ShouldBe(count);
         between.ShouldEndWith($" {count}");
-        _cluster[2].Call("GET", _key).ShouldBe(between, "the first coordinator lives on, and finds them made");
+        _cluster[2].Call("GET", _key).ShouldBe(between, "the first coordinator must see that they were applied");
     }
 
     [Fact]

@@ -1,6 +1,8 @@
 namespace Torc.Tests.Node.Replication.Operations;
 
-/// <summary>The numbers in an UNAVAILABLE error explain the refusal, and a read is called a read.</summary>
+/// <summary>
+/// Tests that the replica counts in an UNAVAILABLE error explain the refusal, and that errors describe reads as reads.
+/// </summary>
 public sealed class UnavailableNumbersTests
 {
     [Theory]

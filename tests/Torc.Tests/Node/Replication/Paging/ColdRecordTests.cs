@@ -6,7 +6,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Collections of about 75 KB, each written by one command.</summary>
+/// <summary>
+/// Tests when a collection that is stored as a single log record gets paged, that is, converted to an on-disk B+ tree.
+/// Most collections here have about 75 KB, and are written by one command.
+/// </summary>
 public sealed class ColdRecordTests
 {
     private const int MemoryBytes = 2 << 20;
@@ -27,7 +30,8 @@ public sealed class ColdRecordTests
 
         for (int node = 0; node < nodes; node++)
         {
-            // Two replicas may order a hash at the same time. It is then paged only when a command loads it.
+            // A hash is sorted before it is paged. If two replicas sort it at the same time, it is paged only when a
+            // command loads it.
             ColdAndWhole(cluster, node).Length.ShouldBeLessThan(nodes);
             cluster.ShardOf(node).Paging.Conversions.ShouldBeGreaterThan(Keys.Length / 3);
         }

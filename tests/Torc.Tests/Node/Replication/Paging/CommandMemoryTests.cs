@@ -4,6 +4,7 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
+/// <summary>Tests the memory limits of commands on paged collections, which are stored as on-disk B+ trees.</summary>
 public sealed class CommandMemoryTests
 {
     private const string TooLarge = "ERR this command needs more than the 262144 bytes of memory";
@@ -66,7 +67,8 @@ public sealed class CommandMemoryTests
         const string script =
             "if redis.call('LLEN', 'l') == 0 then redis.call('LRANGE', 'l', 0, -1) end return redis.call('INCR', 'n')";
         LoopCluster cluster = WithLists(3, Tight, elements: 400, "l");
-        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("+OK"); // so it takes holds
+        // At level ALL, the script locks its keys instead of running optimistically.
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("+OK");
 
         cluster.Ask(0, "EVAL", script, "2", "l", "n").ShouldBe(":1");
     }

@@ -8,6 +8,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
+/// <summary>
+/// Tests the mark phase of garbage collection for the B+ tree nodes of a paged collection. A lease keeps a replaced
+/// tree alive for its readers, and a claim protects a node that comes into use after marking has begun.
+/// </summary>
 public sealed class NodeMarksTests
 {
     private readonly LoopCluster _cluster = new(
@@ -76,7 +80,7 @@ public sealed class NodeMarksTests
         _owner.Trees.AddLease(new TreeRoots(new TreeRoot(new NodeAddress(id, 1), 1, 1, 0), default), ms: 60_000);
     }
 
-    /// <summary>Returns the most marks that there were at any time.</summary>
+    /// <summary>Runs the mark phase, and returns the peak number of marks.</summary>
     private int Walk(NodeMarks marks)
     {
         int markedMax = 0;

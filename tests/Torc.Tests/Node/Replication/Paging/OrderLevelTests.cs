@@ -9,7 +9,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>The replicas that <see cref="OrderCommand"/> must reach.</summary>
+/// <summary>
+/// Tests which replicas <see cref="OrderCommand"/> must reach. This internal write sorts (orders) a hash's fields so
+/// that the hash can be paged to disk, and must not overwrite a concurrent write that it has not read.
+/// </summary>
 public sealed class OrderLevelTests
 {
     [Theory]
@@ -39,7 +42,9 @@ public sealed class OrderLevelTests
     public void While_all_replicas_are_up_each_has_to_answer(bool isOneSilent)
     {
         LoopCluster cluster = WithHash(dataCenters: 1);
-        cluster.Elapse(610_000); // a recent last writer skips the read, because its version cannot hide a write
+        // Wait until the last writer may no longer skip the quorum read. It may do so shortly after a write, because
+        // its next version cannot hide another write.
+        cluster.Elapse(610_000);
         cluster.Paused = isOneSilent ? cluster[0].ReplicasOf("h")[2] : -1;
 
         IsOrderedWhenMemoryIsShort(cluster).ShouldBe(!isOneSilent);
@@ -51,7 +56,8 @@ public sealed class OrderLevelTests
         var cluster = new LoopCluster(
             nodes: 3, partitions: 1, shards: 1,
             storage: new StorageOptions { SegmentBytes = 1 << 22, LargeRows = new LargeCollections() });
-        Shard shard = cluster.ShardOf(cluster[0].ReplicasOf("h")[2]); // its orders wait for those of the others
+        // The last replica delays its order commands, so that the other replicas can go first.
+        Shard shard = cluster.ShardOf(cluster[0].ReplicasOf("h")[2]);
         for (int key = 0; key < 8; key++)
             cluster.FillHash($"h{key}", 4);
 

@@ -3,6 +3,9 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
+/// <summary>
+/// Tests the memory brake, which pauses writes to paged collections while the process is above its memory limit.
+/// </summary>
 public sealed class PagedBrakeTests
 {
     [Fact]

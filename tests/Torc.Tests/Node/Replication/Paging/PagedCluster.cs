@@ -12,7 +12,8 @@ using Torc.Storage;
 namespace Torc.Tests.Node.Replication.Paging;
 
 /// <summary>
-/// Clusters that page every collection of a few hundred bytes, in tiny nodes, with almost no memory for them.
+/// Creates clusters that page every collection of a few hundred bytes, that is, store it as an on-disk B+ tree. The
+/// tree nodes are tiny, and there is almost no memory to cache them.
 /// </summary>
 internal static class PagedCluster
 {
@@ -31,7 +32,9 @@ internal static class PagedCluster
 
     public static Shard ShardOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0];
 
-    /// <summary>Keeps records on disk only, and lets so many of the reads miss the system's cache.</summary>
+    /// <summary>
+    /// Forces records out of memory, and makes the given fraction of reads miss the operating system's page cache.
+    /// </summary>
     public static void MakeCold(this LoopCluster cluster, int node, SeededRandom random, double missChance)
     {
         cluster.ShardOf(node).Eviction.BytesMax = 256 << 10;
@@ -47,7 +50,7 @@ internal static class PagedCluster
         cluster.Elapse(15_000);
     }
 
-    /// <summary>The row of a key in database 0 as a node stores it, if it is a large one.</summary>
+    /// <summary>Returns the row that a node stores for a key in database 0, or null if it is not a large row.</summary>
     public static LargeRow? RowOf(this LoopCluster cluster, int node, string key)
     {
         Shard shard = cluster.ShardOf(node);
@@ -59,7 +62,7 @@ internal static class PagedCluster
     public static long StoredNodes(this LoopCluster cluster, int node) => Enumerable.Range(0, cluster.Partitions)
         .Sum(partition => cluster.ShardOf(node).Store.Counts(KeyspaceSettings.NodesId, (ushort)partition).Records);
 
-    /// <summary>Walks the trees of some keys, and fails if a node is missing.</summary>
+    /// <summary>Counts the tree nodes of the given keys, and fails if one is missing.</summary>
     public static int ReachableNodes(this LoopCluster cluster, int node, params string[] keys) =>
         keys.Sum(key => cluster.ListNodes(node, key).Count);
 

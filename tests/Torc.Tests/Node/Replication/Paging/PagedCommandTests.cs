@@ -5,7 +5,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Random commands on paged collections, beside a cluster that keeps every value in one piece.</summary>
+/// <summary>
+/// Runs random commands on paged collections (on-disk B+ trees), and compares the replies with those of a cluster that
+/// pages nothing.
+/// </summary>
 public sealed class PagedCommandTests
 {
     private static readonly string[] Keys = ["h", "s", "z", "l", "x", "t", "s2", "{copy}"];
@@ -57,7 +60,9 @@ public sealed class PagedCommandTests
         return cluster.Ask(node, "EXEC");
     }
 
-    /// <summary>A paged hash or set has another order.</summary>
+    /// <summary>
+    /// Returns whether the reply depends on the order of elements, which differs in a paged hash or set.
+    /// </summary>
     private static bool DependsOnOrder(string command) =>
         command is "HGETALL h" or "SMEMBERS s" or "SINTER s s" or "DUMP h" or "DUMP s";
 

@@ -6,7 +6,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Disks are so slow here that reading a list of 1 MB takes as long as reading many gigabytes.</summary>
+/// <summary>
+/// Tests RENAME and COPY of a paged list, which is stored as an on-disk B+ tree and a journal of recent edits. The
+/// disks are so slow that reading a list of 1 MB takes as long as reading many gigabytes.
+/// </summary>
 public sealed class PagedRenameTests
 {
     private const int Elements = 2_000, MsPerRead = 60, ReadsMax = 5_000;
@@ -56,10 +59,11 @@ public sealed class PagedRenameTests
         Start(residentBytes: 1 << 26);
         int slow = _cluster[0].ReplicasOf("other")[2], client = (slow + 1) % 3, writer = (slow + 2) % 3, pushes = 0;
         ChunkId chunk = _cluster.RowOf(client, "l")!.Parts!.Journal[^1];
-        _cluster[slow].HeldReads = new(); // also holds each step of its staging
+        _cluster[slow].HeldReads = new(); // also delays each step in which the replica verifies the copied tree
         string reply = _cluster[client].Send("COPY", "l", "other");
 
-        for (; pushes < 500 && reply == ""; pushes++) // a list at rest would get a checkpoint
+        // Keep writing, because an idle list would get a checkpoint that empties its journal.
+        for (; pushes < 500 && reply == ""; pushes++)
         {
             _cluster.Ask(writer, "RPUSH", "l", "x").ShouldStartWith(":");
             if (pushes % 4 == 0)

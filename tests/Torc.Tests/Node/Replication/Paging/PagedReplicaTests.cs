@@ -5,7 +5,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Paging while the replicas of a collection differ.</summary>
+/// <summary>
+/// Tests paged collections (on-disk B+ trees) while their replicas differ. Before a hash is paged, an internal write
+/// sorts (orders) its fields.
+/// </summary>
 public sealed class PagedReplicaTests
 {
     [Fact]

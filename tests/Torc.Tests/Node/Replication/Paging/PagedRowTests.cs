@@ -9,6 +9,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
+/// <summary>
+/// Tests paged collections, which are stored as on-disk B+ trees whose nodes are loaded on demand. Before a hash is
+/// paged, an internal write sorts (orders) its fields.
+/// </summary>
 public sealed class PagedRowTests
 {
     private static readonly PagingOptions Paging = new() { UnpagedBytesMax = 128 << 10 };
@@ -189,7 +193,7 @@ public sealed class PagedRowTests
         cluster.Elapse(150_000);
         cluster.Ask(0, "HSET", "h", "last", "1").ShouldBe(":1");
         cluster.ShardOf(0).Chunks.Checkpoint(cluster.ShardOf(0).Chunks.OwnerOf(key), cluster.RowOf(0, "h")!);
-        cluster.Ask(0, "HGET", "h", "last").ShouldBe("$1 1"); // this turn performs the checkpoint's reads
+        cluster.Ask(0, "HGET", "h", "last").ShouldBe("$1 1"); // gives the shard a chance to run the checkpoint's reads
         cluster.Elapse(1_000);
         Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Parts!.Trees!.Main.Node.Id;
         root.ShouldNotBe(cluster.RowOf(2, "h")!.Parts!.Trees!.Main.Node.Id);

@@ -6,13 +6,18 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Scripts that hold a paged hash which is too large to fetch.</summary>
+/// <summary>
+/// Tests scripts that lock a paged (on-disk) hash that is too large to fetch. Trial runs of the script discover its
+/// commands, which then run at the key's coordinator. Each command that depends on an earlier reply costs a round trip.
+/// </summary>
 public sealed class PagedScriptTests
 {
     /// <summary>The hash has 4 MB, which allows about 60 round trips.</summary>
     private const int Fields = 4_000, FieldBytes = 1_000;
 
-    /// <summary>A command on all keys cannot run in a turn, so the script has to hold its key.</summary>
+    /// <summary>
+    /// DBSIZE keeps the script from running in one step on its shard, so the script has to lock its key.
+    /// </summary>
     private const string Prelude = "redis.call('DBSIZE') ";
 
     private readonly LoopCluster _cluster = new(

@@ -5,7 +5,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Trims of a paged stream, beside a node that keeps the stream in memory.</summary>
+/// <summary>
+/// Trims a paged stream (an on-disk B+ tree), and compares the replies with those of a node that keeps the stream in
+/// memory.
+/// </summary>
 public sealed class PagedTrimTests
 {
     private const int Entries = 1_500;

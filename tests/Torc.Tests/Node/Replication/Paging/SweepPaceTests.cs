@@ -6,6 +6,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
+/// <summary>
+/// Tests the speed of the sweep that deletes a paged collection's obsolete B+ tree nodes. Each checkpoint replaces the
+/// tree with one that shares most of its leaves.
+/// </summary>
 public sealed class SweepPaceTests
 {
     [Fact]

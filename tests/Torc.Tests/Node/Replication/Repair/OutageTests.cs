@@ -7,7 +7,10 @@ public sealed class OutageTests
 {
     private const int KeysPerOutage = 20;
 
-    /// <summary>Three nodes have no fallback for hints. The number of outages in a heartbeat wraps at 16.</summary>
+    /// <summary>
+    /// With three nodes, no other node can store hints. The test runs 18 outages, because the outage counter in a
+    /// heartbeat wraps at 16.
+    /// </summary>
     [Fact]
     public void A_replica_catches_up_after_outages_that_only_the_coordinator_noticed()
     {

@@ -2,6 +2,7 @@ using Torc.Node.Replication.Repair;
 
 namespace Torc.Tests.Node.Replication.Repair;
 
+/// <summary>Tests when replicas agree on a GC watermark, the timestamp up to which they collect tombstones.</summary>
 public sealed class WatermarkSchedulerTests
 {
     private const int AgeMs = 8_000;

@@ -18,6 +18,10 @@ using Torc.Tests.Node.Replication.Commits;
 
 namespace Torc.Tests.Node.Replication.Resharding;
 
+/// <summary>
+/// Tests rewriting a stopped node's logs for a different number of shards. Besides the data, the new logs must keep
+/// Paxos promises, GC watermarks, hints and prepared transactions.
+/// </summary>
 public sealed class ResharderTests
 {
     private static readonly CrashOptions PowerLoss = new() { Mode = CrashMode.DropUnsynced };

@@ -8,7 +8,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Rows;
 
-/// <summary>What one copy promises, and what is left of it after a restart and after a while.</summary>
+/// <summary>
+/// Tests a replica's Paxos promises, in which it commits to reject older writes of a key, including their expiry and
+/// their recovery after a restart.
+/// </summary>
 public sealed class PromisesTests
 {
     private readonly DiskShard _onDisk = new();
@@ -25,15 +28,18 @@ public sealed class PromisesTests
         Give(promises, 10).ShouldBe(PromiseOutcome.Given);
         Give(promises, 9).ShouldBe(PromiseOutcome.Preempted);
         promises.Of(Key).ShouldBe(At(10));
-        promises.Of(new RecordKey(1, 0, Encoding.ASCII.GetBytes("k"))).ShouldBe(Version.None, "of another keyspace");
+        promises.Of(new RecordKey(1, 0, Encoding.ASCII.GetBytes("k"))).ShouldBe(Version.None, "another database");
         promises.OnWritten(Key, At(9));
         promises.Of(Key).ShouldBe(At(10));
         promises.OnWritten(Key, At(10));
         promises.IsEmpty.ShouldBeTrue();
-        Give(promises, 9).ShouldBe(PromiseOutcome.Given, "the row says now what is older");
+        Give(promises, 9).ShouldBe(PromiseOutcome.Given, "the stored row now guards against older writes");
     }
 
-    /// <summary>A change that read a key before a FLUSHDB would bring it back, if the flush were stamped below it.</summary>
+    /// <summary>
+    /// A FLUSHDB needs a timestamp above all open promises. Otherwise an update that read a key before the flush would
+    /// bring the key back.
+    /// </summary>
     [Fact]
     public void A_flush_comes_above_every_promise_that_is_not_over()
     {
@@ -43,7 +49,7 @@ public sealed class PromisesTests
         Give(promises, 10);
         promises.Newest.ShouldBe(At(10));
         promises.OnWritten(Key, At(10));
-        promises.Newest.ShouldBe(Version.None, "the row has it now");
+        promises.Newest.ShouldBe(Version.None, "the promised write has been stored");
     }
 
     [Fact]
@@ -68,7 +74,7 @@ public sealed class PromisesTests
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         promises.RestartBound.ShouldBe(Version.None);
         Give(promises, 10);
-        _outbox.Barrier.ShouldBe(store.AppendedOffset, "whoever is told waits for the log");
+        _outbox.Barrier.ShouldBe(store.AppendedOffset, "the reply must wait for the log");
         _onDisk.Stop(store, clean: false);
 
         using ShardStore again = _onDisk.OpenStore();

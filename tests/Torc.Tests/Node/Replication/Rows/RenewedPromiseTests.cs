@@ -3,7 +3,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Tests.Node.Replication.Rows;
 
-/// <summary>Promises that are renewed without a write must not keep a replica from catching up.</summary>
+/// <summary>
+/// A promise makes a replica reject older writes of a key, including repairs. Promises that are renewed without a
+/// write, for example by a blocked reader, must not keep a replica from catching up.
+/// </summary>
 public sealed class RenewedPromiseTests
 {
     private const string Key = "{t}a", OtherKey = "{t}b";

@@ -3,6 +3,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
+/// <summary>
+/// Tests the tracking of unreadable records. A key counts as lost once a repair from the other replicas has failed to
+/// restore it.
+/// </summary>
 public sealed class DamagedRecordsTests
 {
     private readonly DamagedRecords _damaged = new();
@@ -18,14 +22,14 @@ public sealed class DamagedRecordsTests
         _damaged.OnComplete(7);
         _damaged.Met(later);
         _damaged.IsLost(known).ShouldBeTrue();
-        _damaged.IsLost(later).ShouldBeFalse("nobody asked the others for it yet");
+        _damaged.IsLost(later).ShouldBeFalse("no repair has looked for this key yet");
         _damaged.IsLost(elsewhere).ShouldBeFalse("another partition");
         _damaged.IsLost(other).ShouldBeFalse("another keyspace");
 
         _damaged.OnStored(known);
         _damaged.IsLost(known).ShouldBeFalse();
         _damaged.Met(known);
-        _damaged.IsLost(known).ShouldBeFalse("the new record is another matter");
+        _damaged.IsLost(known).ShouldBeFalse("damage to the new record needs a new repair");
     }
 
     [Fact]
@@ -37,7 +41,7 @@ public sealed class DamagedRecordsTests
         _damaged.OnRead(key, 200).ShouldBeTrue();
         _damaged.OnComplete(7);
         _damaged.Met(key);
-        _damaged.IsLost(key).ShouldBeFalse("the exchange found it as the others have it");
+        _damaged.IsLost(key).ShouldBeFalse("the key was readable during the repair");
     }
 
     [Fact]
@@ -50,7 +54,7 @@ public sealed class DamagedRecordsTests
         _damaged.Met(100).ShouldBeFalse();
         _damaged.Met(200).ShouldBeTrue();
         _damaged.OnComplete(7);
-        _damaged.Met(300).ShouldBeTrue("the exchange was before");
+        _damaged.Met(300).ShouldBeTrue("the damage was found after the repair");
 
         _damaged.OnRead(key, 100).ShouldBeTrue();
         _damaged.Met(100).ShouldBeTrue();

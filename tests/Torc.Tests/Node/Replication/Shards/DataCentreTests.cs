@@ -2,7 +2,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Two data centres of three nodes, three replicas in each: nodes 0, 2 and 4 are the one, 1, 3 and 5 the other.</summary>
+/// <summary>
+/// Tests consistency levels across two data centers, each with three nodes and three replicas. Nodes 0, 2 and 4 are in
+/// one, and nodes 1, 3 and 5 in the other.
+/// </summary>
 public sealed class DataCentreTests
 {
     private static readonly int[] Near = [0, 2, 4], Far = [1, 3, 5];
@@ -95,13 +98,16 @@ public sealed class DataCentreTests
         _cluster[2].Call("KEYS", "*").Split(' ').Where(word => word is "a" or "b").Order().ShouldBe(["a", "b"]);
     }
 
-    /// <summary>Node 1 is a data centre by itself: the others are a majority that has not heard of its deletes.</summary>
+    /// <summary>
+    /// Node 1 is alone in its data center. The other two nodes form a majority that has missed its deletes.
+    /// </summary>
     [Theory]
     [InlineData(ClusterLevel.ExactChanges - 1)]
     [InlineData(ClusterLevel.Newest)]
     public void A_change_at_ALL_knows_what_one_data_centre_deleted_alone(byte level)
     {
-        string[] keys = [.. Enumerable.Range(0, 20).Select(static i => $"key{i}")]; // which node is asked first differs
+        // Use many keys, because the replica that is asked first depends on the key.
+        string[] keys = [.. Enumerable.Range(0, 20).Select(static i => $"key{i}")];
         var cluster = new LoopCluster(3, dataCentres: 2, levelMax: level);
         foreach (string key in keys)
             cluster[0].Call("SET", key, "old").ShouldBe("+OK");
@@ -128,7 +134,7 @@ public sealed class DataCentreTests
     {
         foreach (int far in Far)
             _cluster.Kill(far);
-        // Those of the other side still have each other.
+        // The remote nodes can still reach each other.
         foreach (int from in Far)
         {
             foreach (int to in Far)

@@ -12,13 +12,19 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>The only shard of a node that collects no tombstones, and whose peers, if it has any, are down, and one partition, on a simulated disk: most of its store is not in memory.</summary>
+/// <summary>
+/// A single shard with one partition on a simulated disk, with so little memory that most records are only on disk. Its
+/// node collects no tombstones, and all of its peers are down.
+/// </summary>
 internal sealed class DiskShard
 {
     public static readonly Instant Now = new(1_000_000, 1_800_000_000_000);
 
     private static readonly KeyspaceSettings[] Keyspaces =
-        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))];
+        [
+            .. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
+                .Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))
+        ];
 
     private readonly StorageOptions _options;
 
@@ -36,9 +42,9 @@ internal sealed class DiskShard
 
     public ShardStore OpenStore() => OpenStore(out _);
 
-    /// <summary>What was appended is on the disk afterwards.</summary>
-    /// <param name="store">Of a shard.</param>
-    /// <param name="clean">False: the process ends as it is.</param>
+    /// <summary>Writes all appended records to the disk, and disposes the store.</summary>
+    /// <param name="store">The shard's store.</param>
+    /// <param name="clean">Whether to record a clean shutdown. If false, the next start sees a crash.</param>
     public void Stop(ShardStore store, bool clean = true)
     {
         if (clean)
@@ -49,15 +55,24 @@ internal sealed class DiskShard
         store.Dispose();
     }
 
-    /// <summary>Opens the store and the shard over it, and runs the turn in which a host lets it append before anybody can ask it.</summary>
-    /// <param name="nodes">Of the map, all of them replicas, this one the first; 0: the node has no map yet.</param>
-    /// <param name="meanwhile">What happens when the store is open and the shard is not.</param>
+    /// <summary>
+    /// Opens the store and its shard, and runs the shard once so that it writes its startup records, as the server does
+    /// before it accepts requests.
+    /// </summary>
+    /// <param name="nodes">
+    /// The number of nodes in the cluster map, or 0 for no map. All are replicas, and this node is the first.
+    /// </param>
+    /// <param name="meanwhile">An action to run after the store is opened and before the shard is.</param>
     public (Shard Shard, Outbox Outbox) Open(int nodes, Action? meanwhile = null)
     {
-        NodeInfo[] members = [.. Enumerable.Range(0, Math.Max(nodes, 1)).Select(static id => new NodeInfo((ushort)id, $"n:{id + 1}", "n", 1, 1, "dc", "", 1, 5ul + (ulong)id))];
+        NodeInfo[] members =
+            [.. Enumerable.Range(0, Math.Max(nodes, 1)).Select(static id =>
+            new NodeInfo((ushort)id, $"n:{id + 1}", "n", 1, 1, "dc", "", 1, 5ul + (ulong)id))];
         ClusterMap? map = nodes == 0 ? null : Planner.Create(members, 1, ReplicationFactor.Spread(nodes), Keyspaces, out _);
         var settings = new FormationSettings([.. members.Select(static node => node.PeerAddress)], 1, members.Length, Keyspaces);
-        var node = new TorcNode(new NodeIdentity(members[0], 1, map, 1), settings, new NodeOptions { TombstoneAgeMs = 0 }, RespLimits.Default, new TestHost(), CommandFamilies.CreateTable());
+        var node = new TorcNode(
+            new NodeIdentity(members[0], 1, map, 1), settings, new NodeOptions { TombstoneAgeMs = 0 },
+            RespLimits.Default, new TestHost(), CommandFamilies.CreateTable());
         if (map is not null)
             node.Control.Start(Now, new Outbox());
         ShardStore store = OpenStore(out RecoveryReport report);

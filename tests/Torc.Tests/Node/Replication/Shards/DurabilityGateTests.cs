@@ -4,6 +4,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
+/// <summary>
+/// Tests the gate that holds back a turn's replies and peer messages (frames) until the log has reached the offset that
+/// they depend on (the barrier). A turn is one batch of a shard's work, whose effects are in an outbox.
+/// </summary>
 public sealed class DurabilityGateTests
 {
     private const int ReplyBytes = 5;

@@ -7,7 +7,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>A copy that is completed goes by the garbage floor of the one that it pulls from. Two nodes, one partition on both; the copy on node 1 does not count.</summary>
+/// <summary>
+/// Tests that a replica that is catching up follows its source's GC watermark, the timestamp up to which tombstones
+/// have been collected. Node 1 is catching up, and has an old row that node 0 lacks.
+/// </summary>
 public sealed class ExchangeWatermarkTests
 {
     private readonly LoopCluster _cluster = new(2, partitions: 1, shards: 1);
@@ -54,7 +57,7 @@ public sealed class ExchangeWatermarkTests
 
     private static RecordKey Forgotten => new(0, 0, "forgotten"u8);
 
-    /// <summary>Node 0 has taken part in an agreement.</summary>
+    /// <summary>Raises node 0's watermark above the old row, as if the replicas had agreed on it.</summary>
     private void Raise() => _cluster[0].ShardTurn(0, shard => shard.GcWatermarks.TrySave(shard, 0, new ReplicaWatermark(100, 100, 100)).ShouldBeTrue());
 
     private void ShouldHaveForgotten()

@@ -5,8 +5,9 @@ using Torc.Node;
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
-/// A deadline that one node takes off, or moves, while the others find that it has passed. In a cluster that does not know exact changes yet: there, and with levels of one data centre,
-/// it is a matter of how rows merge.
+/// One node removes or extends a key's TTL while the others find the key expired and delete it. The cluster runs at a
+/// level without atomic updates. There, as at consistency levels within one data center, the merge of the rows decides
+/// the outcome.
 /// </summary>
 public sealed class ExpiryRaceTests
 {
@@ -31,7 +32,7 @@ public sealed class ExpiryRaceTests
 
         _cluster.Heal(0, 2);
         _cluster.Run();
-        _cluster[0].TakeOutput().ShouldBe(":1", "nodes 0 and 2 have it, and no delete has come to them");
+        _cluster[0].TakeOutput().ShouldBe(":1", "nodes 0 and 2 have the TTL change, and have not seen the delete");
         ShowsEverywhere("$1 v", persists);
     }
 
@@ -45,7 +46,7 @@ public sealed class ExpiryRaceTests
         _cluster.Elapse(AwayMs - 100);
         ChangeAtNode0(persists);
         _cluster.Elapse(AwayMs);
-        _cluster[1].LiveRecords().ShouldBe(0, "the others take node 0 for dead, and the key for expired");
+        _cluster[1].LiveRecords().ShouldBe(0, "the others consider node 0 dead, and the key expired");
         _cluster[2].LiveRecords().ShouldBe(0);
 
         Heal();
@@ -70,27 +71,30 @@ public sealed class ExpiryRaceTests
 
     private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Node 0 has read the row and applied the change; what it sends to node 2 stays on the way.</summary>
+    /// <summary>Lets node 0 read the row and change the TTL locally, but holds back its write to node 2.</summary>
     private void ChangeAtNode0(bool persists)
     {
         string deadline = Number(_cluster.WallMs + (100 * AwayMs));
         _cluster.Cut(2, 0);
         string reply = persists ? _cluster[0].Send("PERSIST", _key) : _cluster[0].Send("PEXPIREAT", _key, deadline);
-        reply.ShouldBe("", "it asks another node first");
+        reply.ShouldBe("", "node 0 reads from another replica first");
         _cluster.Run();
         _cluster.Cut(0, 2);
         _cluster.Heal(2, 0);
         _cluster.Run();
     }
 
-    /// <summary>Node 1 takes node 0 for dead and finds the key expired: it reads from node 2, and its delete stays on the way there.</summary>
+    /// <summary>
+    /// Lets node 1, which considers node 0 dead, find the key expired. It reads from node 2 and deletes the key
+    /// locally, but its delete to node 2 is held back.
+    /// </summary>
     private void CollapseAtNode1(long deadline)
     {
         _cluster.Cut(2, 1);
         int asked = _cluster[2].TimesAsked;
         while (_cluster[2].TimesAsked == asked)
         {
-            _cluster.WallMs.ShouldBeLessThan(deadline + 1_000, "nobody sweeps");
+            _cluster.WallMs.ShouldBeLessThan(deadline + 1_000, "the expiry sweep has not started");
             _cluster.Elapse(20);
         }
         _cluster.Cut(1, 2);

@@ -10,7 +10,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What a floor covers is forgotten though it is on disk only.</summary>
+/// <summary>
+/// Tests that the background sweep removes the records below a flush watermark (the timestamp of a FLUSHDB), even if
+/// they are only on disk.
+/// </summary>
 public sealed class FlushSweepTests
 {
     private const int Covered = 40;
@@ -24,7 +27,7 @@ public sealed class FlushSweepTests
         Shard shard = _onDisk.Open(nodes: 1).Shard;
         shard.Store.Counts(0, 0).Records.ShouldBe(Covered + 1);
         Sweep(shard);
-        shard.Store.Counts(0, 0).Records.ShouldBe(1, "the one that is newer than the floor");
+        shard.Store.Counts(0, 0).Records.ShouldBe(1, "only the record above the watermark remains");
         shard.Store.Dispose();
     }
 
@@ -38,7 +41,10 @@ public sealed class FlushSweepTests
         shard.Store.Dispose();
     }
 
-    /// <summary>Rows that it covers would be back: the copy must not count before it has read the floor, which no exchange would bring where both have it.</summary>
+    /// <summary>
+    /// Without the watermark, flushed rows would reappear, so the replica must not be in sync until it has read it.
+    /// Repair would not deliver the watermark, because both replicas already store it.
+    /// </summary>
     [Fact]
     public void A_floor_that_cannot_be_read_when_the_shard_is_opened_is_found_by_the_scan_that_builds_trees()
     {
@@ -55,7 +61,10 @@ public sealed class FlushSweepTests
         shard.Store.Dispose();
     }
 
-    /// <summary>An APPEND that met the flush: its value is newer than the floor, and what it was added to is older. Other replicas have merged the two, and count a delete.</summary>
+    /// <summary>
+    /// An APPEND raced with the flush, so its result is newer than the watermark, but the value that it extended is
+    /// older. Other replicas have merged the row with the watermark, and treat it as deleted.
+    /// </summary>
     [Fact]
     public void A_row_that_a_floor_covers_in_part_is_stored_as_the_delete_that_it_is()
     {
@@ -72,7 +81,7 @@ public sealed class FlushSweepTests
         Sweep(shard, until: static counts => counts.Live == 0);
         shard.Store.Counts(0, 0).ShouldSatisfyAllConditions(
             static counts => counts.Live.ShouldBe(0),
-            static counts => counts.Records.ShouldBe(1, "until it is collected with other deletes"));
+            static counts => counts.Records.ShouldBe(1, "the tombstone stays until it is collected"));
         shard.Store.Dispose();
     }
 

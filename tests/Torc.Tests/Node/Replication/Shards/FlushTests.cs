@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>FLUSHDB covers what was acknowledged before it, also where that was stamped by a clock ahead of its own.</summary>
+/// <summary>
+/// Tests that FLUSHDB removes every write that was acknowledged before it, even if the write has a timestamp from a
+/// clock that is ahead.
+/// </summary>
 public sealed class FlushTests
 {
     private const int AheadMs = 300;
@@ -26,7 +29,9 @@ public sealed class FlushTests
         _cluster[2].Call("GET", "key").ShouldBe("$5 value");
     }
 
-    /// <summary>Through node 0, on a quorum without node 1, whose clock so has not heard of it.</summary>
+    /// <summary>
+    /// Writes through node 0 with a future timestamp. Node 1 misses the write, so its hybrid clock does not advance.
+    /// </summary>
     private void WriteAhead(string key)
     {
         _cluster.Cut(0, 1);

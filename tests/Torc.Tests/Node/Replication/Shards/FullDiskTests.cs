@@ -16,7 +16,7 @@ public sealed class FullDiskTests
 
     public FullDiskTests()
     {
-        // Links are cut here only to hold back the news of a full disk, so the node must not count as stalled.
+        // The tests cut links only to delay the report of the full disk, so the node must not count as stalled.
         _cluster = new LoopCluster(
             3, shards: 1, options: new NodeOptions { PeerStallMs = int.MaxValue },
             storage: new StorageOptions { SegmentBytes = SegmentBytes, ReservedSegments = 0 });
@@ -25,7 +25,10 @@ public sealed class FullDiskTests
             Fill(1);
     }
 
-    /// <summary>The read finds that the full one is behind, and cannot repair it: the third has the row. So it is until all have heard.</summary>
+    /// <summary>
+    /// Until the peers learn of the full disk, a read may ask that replica, find it stale, and fail to repair it. The
+    /// read must then use the third replica.
+    /// </summary>
     [Fact]
     public void Reads_find_another_replica_than_the_one_that_cannot_be_repaired()
     {
@@ -41,7 +44,7 @@ public sealed class FullDiskTests
         }
         for (int key = 0; key < Keys; key++)
             _cluster[0].Call("SET", $"key{key}", "1").ShouldBe("+OK");
-        _cluster[0].Node.View.PeerOf(Full)!.HasFullDisk.ShouldBeFalse("nobody has heard yet");
+        _cluster[0].Node.View.PeerOf(Full)!.HasFullDisk.ShouldBeFalse("the full disk has not been reported yet");
         foreach (int node in (int[])[0, 2, Full])
             ReadAll(node, "$1 1");
         _cluster.Events.ShouldContain(static seen => seen.Kind == NodeEventKind.ReadRepaired);

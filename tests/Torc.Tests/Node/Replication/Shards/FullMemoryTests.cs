@@ -3,7 +3,7 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Nodes that keep their data in memory, and have none left.</summary>
+/// <summary>Tests in-memory nodes that have run out of memory.</summary>
 public sealed class FullMemoryTests
 {
     private const int WritesMax = 20_000;
@@ -23,7 +23,7 @@ public sealed class FullMemoryTests
         cluster[0].Node.HasFullDisk.ShouldBeTrue();
         ExpectAll(cluster);
 
-        // What needs no more memory goes on.
+        // Commands that need no additional memory still succeed.
         string[] keys = [.. _taken.Order(StringComparer.Ordinal)];
         cluster[0].CallPatiently("SET", keys[1], new string('w', Value.Length)).ShouldBe("+OK");
         cluster[0].CallPatiently("SET", keys[1], Value).ShouldBe("+OK");
@@ -45,7 +45,7 @@ public sealed class FullMemoryTests
         ExpectAll(cluster);
     }
 
-    /// <summary>Deletes are rows that wait until all replicas have them; a node alone keeps none.</summary>
+    /// <summary>A delete leaves a tombstone until all replicas have it. A single node keeps no tombstones.</summary>
     [Theory]
     [InlineData(1, 0)]
     [InlineData(3, 100)]
@@ -67,7 +67,7 @@ public sealed class FullMemoryTests
         nodes, partitions: 4, shards: 1, options: options,
         storage: new StorageOptions { SegmentBytes = 1 << 14, Mode = StorageMode.Memory, ResidentBytesMax = 1 << 18, MaintenanceStepBytes = 1 << 12 });
 
-    /// <summary>Writes new keys until one is refused; gives how many were taken.</summary>
+    /// <summary>Writes new keys until one is refused, and returns how many were accepted.</summary>
     private int Fill(LoopCluster cluster, string prefix)
     {
         for (int key = 0; key < WritesMax; key++)
@@ -78,11 +78,12 @@ public sealed class FullMemoryTests
                 _taken.Add($"{prefix}{key}");
                 continue;
             }
-            // Until a replica that is full has said so, it refuses what another has taken.
+            // Until a replica has reported that it is full, it may refuse a write that the coordinator has stored,
+            // which gives TIMEOUT.
             (reply == OutOfMemory || reply.StartsWith("-TIMEOUT", StringComparison.Ordinal)).ShouldBeTrue(reply);
             return key;
         }
-        throw new InvalidOperationException("It is never full.");
+        throw new InvalidOperationException("The memory never filled up.");
     }
 
     private void ExpectAll(LoopCluster cluster)

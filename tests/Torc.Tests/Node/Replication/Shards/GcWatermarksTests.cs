@@ -11,7 +11,12 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What a copy does with changes and fetched rows below its garbage floor, and what it knows of the floor after a restart.</summary>
+/// <summary>
+/// Tests how a replica treats writes and repaired rows below its GC watermark, and what it keeps of the watermark after
+/// a restart. Tombstones are collected up to the watermark, so a missing row of that age counts as deleted.
+/// A replica records three timestamps, in this order: the watermark itself (the floor), the one up to which it holds
+/// all data of its peers, and the one up to which it has stopped issuing timestamps (closed).
+/// </summary>
 public sealed class GcWatermarksTests : IDisposable
 {
     private readonly DiskShard _onDisk = new(Durability.EverySecond);
@@ -32,18 +37,18 @@ public sealed class GcWatermarksTests : IDisposable
     public void A_copy_that_is_being_completed_refuses_what_the_floor_covers_that_it_has_met()
     {
         _shard.SetInSync(0, false);
-        Apply("a", Value(90)).Reflected.ShouldBeTrue("it knows of no floor");
+        Apply("a", Value(90)).Reflected.ShouldBeTrue("no watermark is known yet");
 
         _shard.GcWatermarks.ObservePeer(0, 100);
         ApplyResult late = Apply("b", Value(90));
-        (late.Reflected, late.Winner).ShouldBe((false, GcWatermarks.VersionOf(100)), "its coordinator is told what outranks it");
+        (late.Reflected, late.Winner).ShouldBe((false, GcWatermarks.VersionOf(100)), "the watermark supersedes it");
         Holds("b").ShouldBeFalse();
         Apply("b", Value(101)).Reflected.ShouldBeTrue();
         Apply("a", Cell(80, 95)).Outcome.ShouldBe(ApplyOutcome.Applied);
-        Read("a").Max.Stamp.ShouldBe(95UL, "a key with a record is merged as ever");
+        Read("a").Max.Stamp.ShouldBe(95UL, "a key with a record is merged as usual");
 
         _shard.GcWatermarks.ObservePeer(0, 0);
-        Apply("c", Value(90)).Reflected.ShouldBeTrue("the exchange that met it came to nothing");
+        Apply("c", Value(90)).Reflected.ShouldBeTrue("the catch-up that saw the watermark was abandoned");
     }
 
     [Fact]
@@ -55,10 +60,10 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.InEffect(0).ShouldBe(100UL);
         _shard.GcWatermarks.ObservePeer(0, 150);
         _shard.GcWatermarks.InEffect(0).ShouldBe(150UL);
-        _shard.GcWatermarks.Of(0).Floor.ShouldBe(100UL, "it was met, not taken over");
+        _shard.GcWatermarks.Of(0).Floor.ShouldBe(100UL, "the peer's watermark is not adopted yet");
         _shard.GcWatermarks.TryComplete(_shard, 0, floorMet: 150, provenMet: 170).ShouldBeTrue();
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(150, 170, 170));
-        _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(170UL, "it stamps nothing that it has closed");
+        _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(170UL, "closed timestamps are not issued");
     }
 
     [Fact]
@@ -69,7 +74,7 @@ public sealed class GcWatermarksTests : IDisposable
         Read("whole").Base.ShouldBe(GcWatermarks.VersionOf(100));
         _shard.SetInSync(0, false);
         Apply("partial", Cell(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
-        Read("partial").Base.Stamp.ShouldBe(90UL, "the base may be one that it lost");
+        Read("partial").Base.Stamp.ShouldBe(90UL, "the replica may have lost the value that the write builds on");
     }
 
     [Fact]
@@ -78,16 +83,16 @@ public sealed class GcWatermarksTests : IDisposable
         Save(new ReplicaWatermark(100, 100, 100));
         _shard.FlushWatermarks.Raise(0, 0, new Version(120, 1), _shard.Store.AppendedOffset);
         Apply("a", Cell(90, 110)).Reflected.ShouldBeFalse();
-        Holds("a").ShouldBeFalse("what a flush covers is never stored");
+        Holds("a").ShouldBeFalse("a write below the flush watermark is never stored");
         Apply("a", Cell(90, 130)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("a").Base.ShouldBe(new Version(120, 1));
     }
 
     [Theory]
-    [InlineData(90UL, 0UL, false, true)] // the peer has proved it: lost here, and not deleted
+    [InlineData(90UL, 0UL, false, true)] // the peer has reached the watermark too, so the row was lost here
     [InlineData(90UL, 100UL, false, false)]
     [InlineData(110UL, 100UL, false, true)]
-    [InlineData(90UL, 0UL, true, false)] // would be collected again
+    [InlineData(90UL, 0UL, true, false)] // the tombstone would only be collected again
     [InlineData(110UL, 0UL, true, true)]
     public void A_fetched_row_below_the_floor_is_taken_from_peers_that_have_proved_it(ulong stamp, ulong doubtedBelow, bool isDelete, bool isTaken)
     {
@@ -112,7 +117,7 @@ public sealed class GcWatermarksTests : IDisposable
         Holds("old").ShouldBeFalse();
         Holds("new").ShouldBeTrue();
         (_, Version newest, bool isDeleted) = Read("both");
-        (isDeleted, newest.Stamp).ShouldBe((true, 110UL), "the value was older than its deadline, and is not to come back with it");
+        (isDeleted, newest.Stamp).ShouldBe((true, 110UL), "a newer expiry time must not bring back the old value");
     }
 
     [Fact]
@@ -122,13 +127,15 @@ public sealed class GcWatermarksTests : IDisposable
         Restart(clean: true);
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(100, 200, 300));
         Restart(clean: false);
-        _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(100, 0, 300), "the end of its log may be lost, and what it pulled there");
+        _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(100, 0, 300), "the end of the log may be lost");
         _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(300UL);
 
         _shard.GcWatermarks.OnUnknown(0);
-        _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(0, 0, 300), "rows of any age may be lost: what is not here is not therefore deleted");
+        _shard.GcWatermarks.Of(0)
+            .ShouldBe(new ReplicaWatermark(0, 0, 300), "rows of any age may be lost, so missing does not mean deleted");
         Save(new ReplicaWatermark(100, 0, 300));
-        _shard.Store.AppendedOffset.ShouldBe(_shard.GcWatermarks.EndOffset, "what was forgotten in memory is put into the log again, though it is the same");
+        _shard.Store.AppendedOffset
+            .ShouldBe(_shard.GcWatermarks.EndOffset, "a watermark that was reset is logged again, even if unchanged");
     }
 
     [Fact]
@@ -171,7 +178,9 @@ public sealed class GcWatermarksTests : IDisposable
         return row;
     }
 
-    /// <summary>After a restart the record is on disk only, and has to be read before it is replaced.</summary>
+    /// <summary>
+    /// Saves a watermark. After a restart, its record is only on disk, and has to be read before it is replaced.
+    /// </summary>
     private void Save(in ReplicaWatermark floor)
     {
         if (_shard.GcWatermarks.TrySave(_shard, 0, floor))
@@ -189,7 +198,9 @@ public sealed class GcWatermarksTests : IDisposable
         (_shard, _outbox) = Open();
     }
 
-    /// <summary>In a turn that goes on.</summary>
+    /// <summary>
+    /// Opens the shard and begins a turn (a batch of work), which stays open so that the test can call the shard.
+    /// </summary>
     private (Shard Shard, Outbox Outbox) Open()
     {
         (Shard shard, Outbox outbox) = _onDisk.Open(nodes: 1);

@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Hints in two data centres of five nodes, three replicas of a key in each: even nodes are the one, odd nodes the other.</summary>
+/// <summary>
+/// Tests hinted handoff across two data centers, each with five nodes and three replicas of a key. Even nodes are local
+/// (near), and odd nodes are remote (far). Spares are the nodes that are not replicas.
+/// </summary>
 public sealed class HintDataCentreTests
 {
     private const int Nodes = 10;
@@ -29,7 +32,8 @@ public sealed class HintDataCentreTests
         _cluster[_nearSpares[1]].HintBytesFor(_nearReplicas[1]).ShouldBeGreaterThan(0);
         Kill(_nearSpares[1]);
         Coordinator.Call("SET", "key", "w").ShouldStartWith("-UNAVAILABLE the write needs", customMessage: "the other data centre's spare nodes are no help");
-        _farSpares.Sum(node => _cluster[node].HintBytesFor(_nearReplicas[1])).ShouldBe(0, "what is refused is sent to nobody");
+        _farSpares.Sum(node => _cluster[node].HintBytesFor(_nearReplicas[1]))
+            .ShouldBe(0, "a refused write leaves no hints");
     }
 
     [Fact]

@@ -2,7 +2,11 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What six nodes do with writes for replicas that are down. Node 0 is the first replica of the key.</summary>
+/// <summary>
+/// Tests hinted handoff on six nodes, where node 0 is the key's first replica. The tests use the minimal commands of
+/// <see cref="TestCommands"/>: <c>put</c> is SET, <c>see</c> is GET, <c>add</c> is INCR, and <c>level</c> sets the read
+/// and write consistency levels.
+/// </summary>
 public class HintTests
 {
     private const string One = "0";
@@ -21,7 +25,7 @@ public class HintTests
         HintBytes(cluster, replicas[2]).ShouldBeGreaterThan(0);
         others.Count(node => cluster[node].HintBytesFor(replicas[1]) + cluster[node].HintBytesFor(replicas[2]) > 0).ShouldBe(2, "one fallback for each");
         Return(cluster, replicas[1], replicas[2]);
-        // Only what the hints brought: the coordinator, and with it every exchange, is gone.
+        // The coordinator is down, so only the hints can have delivered the write.
         cluster[replicas[1]].Call("level", One, One);
         cluster[replicas[1]].CallPatiently("see", key).ShouldBe("+v");
         cluster[replicas[2]].Call("level", One, One);
@@ -112,7 +116,7 @@ public class HintTests
         long one = HintBytes(cluster, replicas[2]);
         for (int i = 0; i < 20; i++)
             cluster[0].Call("put", key, "again").ShouldBe("+OK");
-        HintBytes(cluster, replicas[2]).ShouldBe(one, "as long as before");
+        HintBytes(cluster, replicas[2]).ShouldBe(one, "the merged hint has the size of a single one");
         Return(cluster, replicas[2]);
         cluster[replicas[2]].Call("level", One, One);
         cluster[replicas[2]].CallPatiently("see", key).ShouldBe("+again");
@@ -130,7 +134,7 @@ public class HintTests
         cluster.Run();
         cluster.Cut(replicas[2], fallback);
         cluster.Elapse(1_500);
-        cluster[fallback].HintBytesFor(replicas[2]).ShouldBeGreaterThan(0, "what was sent may be lost");
+        cluster[fallback].HintBytesFor(replicas[2]).ShouldBeGreaterThan(0, "the delivery may have been lost");
         cluster.Heal(replicas[2], fallback);
         cluster.Elapse(6_000);
         cluster[fallback].HintBytesFor(replicas[2]).ShouldBe(0);
@@ -146,11 +150,13 @@ public class HintTests
         cluster[0].Call("put", key, large).ShouldStartWith("-TIMEOUT write: 1 of 2");
         for (int i = 0; i < Nodes; i++)
             cluster[0].Call("put", key, large);
-        cluster[0].Call("put", key, large).ShouldStartWith("-UNAVAILABLE the write needs 2 of 3 replicas, but only 1 is up and in sync, and no other node can store hints;");
+        cluster[0].Call("put", key, large).ShouldStartWith(
+            "-UNAVAILABLE the write needs 2 of 3 replicas, but only 1 is up and in sync, "
+            + "and no other node can store hints;");
         HintBytes(cluster, replicas[1]).ShouldBe(0);
         cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintBudgetSpent).ShouldBeGreaterThan(0);
         cluster.Elapse(cluster.Options.HintRefusalMs + 100);
-        cluster[0].Call("put", key, "v").ShouldBe("+OK", "asked again after a while, and small enough");
+        cluster[0].Call("put", key, "v").ShouldBe("+OK", "the fallbacks are tried again, and this hint fits");
     }
 
     [Fact]
@@ -197,7 +203,9 @@ public class HintTests
         return cluster;
     }
 
-    /// <summary>Nodes come back and hear from everybody but the coordinator, so that hints are the only way for its writes.</summary>
+    /// <summary>
+    /// Reconnects nodes to all peers except the coordinator, so that its writes can reach them only as hints.
+    /// </summary>
     private static void Return(LoopCluster cluster, params int[] nodes)
     {
         cluster.Kill(0);

@@ -6,7 +6,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>The first replica of a key has restarted, and only the nodes that are no replicas have dialed it.</summary>
+/// <summary>
+/// The first replica of a key has restarted, and so far only the nodes that are not replicas have reconnected to it.
+/// </summary>
 public sealed class HintsAfterRestartTests
 {
     private readonly LoopCluster _cluster =

@@ -3,7 +3,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Nodes 0, 2 and 4 are the surviving data center, and lose disks while the other one is away.</summary>
+/// <summary>
+/// Tests catching up from the local data center alone. Nodes 0, 2 and 4 are the surviving data center, and lose disks
+/// while the other one is down.
+/// </summary>
 public sealed class LocalCatchUpTests
 {
     private const int Keys = 20;

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Two data centres, nodes 0, 2 and 4 and nodes 1, 3 and 5, count one number at LOCAL_QUORUM.</summary>
+/// <summary>
+/// Tests a counter that two data centers (nodes 0, 2 and 4, and nodes 1, 3 and 5) increment independently at
+/// LOCAL_QUORUM.
+/// </summary>
 public sealed class LocalCountTests
 {
     private static readonly int[] Nodes = [0, 1, 2, 3, 4, 5];
@@ -63,7 +66,8 @@ public sealed class LocalCountTests
         _cluster[0].Call("SET", "k", "7").ShouldBe("+OK");
         _cluster[1].Call("INCRBY", "k", "100").ShouldBe(":101");
         Meet();
-        string after = _cluster[0].Call("GET", "k"); // it was counted before the other data centre heard of the new value
+        // The INCRBY is discarded, because it ran before its data center had received the new value.
+        string after = _cluster[0].Call("GET", "k");
         after.ShouldBe("$1 7");
         _cluster[1].Call("GET", "k").ShouldBe(after);
         _cluster[1].Call("INCR", "k").ShouldBe(":8");
@@ -89,7 +93,10 @@ public sealed class LocalCountTests
         _cluster[0].Call("TTL", "k").ShouldBe(":-1");
     }
 
-    /// <summary>Copies differ while both count. Who looks at the number in a unit must not settle that by writing it anew.</summary>
+    /// <summary>
+    /// Replicas differ while both data centers increment. A transaction that reads the counter must not resolve the
+    /// difference by rewriting it, because that would discard increments.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -156,7 +163,9 @@ public sealed class LocalCountTests
         _cluster[1].Call("DECRBY", "k", "10").ShouldStartWith(":");
     }
 
-    /// <summary>Two of three data centres are a majority, and have not heard that the third one prolonged the number.</summary>
+    /// <summary>
+    /// Two of three data centers form a majority that has missed the third one's extension of the TTL.
+    /// </summary>
     [Fact]
     public void A_majority_does_not_expire_what_another_data_centre_prolonged()
     {
@@ -182,7 +191,9 @@ public sealed class LocalCountTests
         cluster[1].Call("GET", "k").ShouldBe("$1 6");
     }
 
-    /// <summary>With links that are cut and mended between any nodes, so that several of one data centre take themselves for the coordinator.</summary>
+    /// <summary>
+    /// Random links are cut and healed, so that several nodes of one data center act as the coordinator.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -263,5 +274,7 @@ public sealed class LocalCountTests
         _cluster.Elapse(10_000);
     }
 
-    private static IEnumerable<(int Near, int Far)> Across() => Nodes.Where(static node => node % 2 == 0).SelectMany(static near => Nodes.Where(static node => node % 2 == 1), static (near, far) => (near, far));
+    private static IEnumerable<(int Near, int Far)> Across() =>
+        Nodes.Where(static node => node % 2 == 0)
+        .SelectMany(static near => Nodes.Where(static node => node % 2 == 1), static (near, far) => (near, far));
 }

@@ -5,7 +5,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What a small cluster pays for many partitions, in virtual time and in bytes between nodes.</summary>
+/// <summary>
+/// Measures the cost of many partitions for a small cluster, in virtual time and in bytes between nodes.
+/// </summary>
 public sealed class ManyPartitionsTests(ITestOutputHelper output)
 {
     private const int Few = 256, Many = 1_024, Keys = 500;

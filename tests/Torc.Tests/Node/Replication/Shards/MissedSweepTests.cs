@@ -3,20 +3,27 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
+/// <summary>
+/// When nodes are full, they raise the GC watermark early, and each replica sweeps away the tombstones below it. Tests
+/// that a replica whose sweep misses a tombstone starts another collection.
+/// </summary>
 public sealed class MissedSweepTests
 {
     public enum Miss
     {
-        /// <summary>No sweep is pending, as after a restart during a shortage.</summary>
+        /// <summary>No sweep is pending, as after a restart while the nodes are full.</summary>
         NoSweep,
 
-        /// <summary>The sweep finds the tombstone too late in the log, as after a compaction.</summary>
+        /// <summary>The tombstone lies beyond the log offset that the sweep covers, as after a compaction.</summary>
         Moved,
 
-        /// <summary>The same, but this replica's own attempt has ended before the sweep finds the tombstone.</summary>
+        /// <summary>
+        /// Like <see cref="Moved"/>, but this replica's own attempt to raise the watermark ends before the sweep finds
+        /// the tombstone.
+        /// </summary>
         MovedAfterOwnAttempt,
 
-        /// <summary>The key expired after this replica had closed the timestamp.</summary>
+        /// <summary>The key expired after this replica had agreed to the watermark.</summary>
         ExpiredLate,
     }
 

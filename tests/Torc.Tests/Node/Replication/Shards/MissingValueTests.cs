@@ -1,8 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
-/// A data centre with one copy has heard of a change of a key's expiry and not of the write before it. The key is there: who reads it or builds on it is given the
-/// value, or told that it is out of reach, and never that there is none.
+/// A data center with one replica has received a key's new expiry time, but missed the write of its value. The key
+/// exists, so a read or an update must either get the value or fail with UNAVAILABLE. It must never treat the key as
+/// missing.
 /// </summary>
 public sealed class MissingValueTests
 {
@@ -40,7 +41,7 @@ public sealed class MissingValueTests
         _cluster[1].Call("TORC.CONSISTENCY", "READ", "QUORUM").ShouldBe("+OK");
         _cluster[1].Send("GET", _key).ShouldBe("");
         _cluster.Run();
-        _cluster[1].TakeOutput().ShouldBe("", "the two that answered have not got it");
+        _cluster[1].TakeOutput().ShouldBe("", "the two replicas that answered lack the value");
         _cluster.Heal(0, 1);
         _cluster.Heal(0, 2);
         _cluster.Run();

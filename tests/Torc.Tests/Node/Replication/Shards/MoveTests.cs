@@ -6,7 +6,11 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Partitions that move while requests go on. Maps are put on nodes as if they had been decided; from then on the nodes drive the change.</summary>
+/// <summary>
+/// Tests requests while partitions move from their current replica set to a new one. A newcomer is a node that is only
+/// in the new set. Each test installs a cluster map as if the voters had decided it, and the nodes then drive the
+/// change themselves.
+/// </summary>
 public class MoveTests
 {
     private const int Nodes = 5;
@@ -58,7 +62,7 @@ public class MoveTests
         added.Length.ShouldBe(2);
         foreach (ushort node in added)
             cluster.Cut(present[0], node);
-        cluster[present[0]].Call("SET", key, "new").ShouldBe("", "one of the new set holds it");
+        cluster[present[0]].Call("SET", key, "new").ShouldBe("", "only one replica of the new set has the write");
         cluster.Heal(present[0], added[0]);
         cluster.Run();
         cluster[present[0]].TakeOutput().ShouldBe("+OK");
@@ -76,8 +80,8 @@ public class MoveTests
             if (other != coordinator)
                 cluster.Cut(coordinator, other);
         }
-        cluster[coordinator].Call("INCR", key).ShouldBe("", "it waits for what others hold");
-        cluster[coordinator].Call("INCR", key).ShouldBe("", "it waits for the one before");
+        cluster[coordinator].Call("INCR", key).ShouldBe("", "it waits for the other replicas");
+        cluster[coordinator].Call("INCR", key).ShouldBe("", "it waits for the first INCR");
         ClusterMap moved = ChangeSteps.Complete(map, [PartitionOf(map, key)]);
         moved.IsMember(PartitionOf(map, key), coordinator).ShouldBeFalse();
         for (int node = 0; node < Nodes; node++)
@@ -88,7 +92,7 @@ public class MoveTests
                 cluster.Heal(coordinator, other);
         }
         cluster.Run();
-        cluster[coordinator].TakeOutput().ShouldBeEmpty("the new replicas may be about to report");
+        cluster[coordinator].TakeOutput().ShouldBeEmpty("the new replicas may soon report that they are in sync");
         cluster.Elapse(1_000);
         cluster[coordinator].TakeOutput().Split("-UNAVAILABLE").Length.ShouldBe(3, "they have copied nothing");
     }
@@ -102,7 +106,8 @@ public class MoveTests
         int partition = PartitionOf(map, key);
         ushort[] present = map.ReplicasOf(partition).ToArray(), then = map.PendingOf(partition).ToArray();
         ushort stays = present.Intersect(then).Single();
-        // The one that is in both sets is down, so the new set's majority are the two that have copied nothing yet.
+        // Kill the node that is in both sets, so that the new set's majority is the two newcomers, which have copied
+        // nothing yet.
         ushort coordinator = present.First(node => node != stays);
         cluster.Kill(stays);
         CallPatiently(cluster, coordinator, "GET", key).ShouldBe("$6 before");
@@ -163,7 +168,10 @@ public class MoveTests
         cluster[newcomer].LiveRecords().ShouldBeGreaterThan(0);
     }
 
-    /// <summary>A majority without it makes the copy complete; the replica that has it drops its own when the move is over.</summary>
+    /// <summary>
+    /// The other two replicas are a majority, but copying from them alone would lose the write, because the only
+    /// replica that has it drops its data after the move.
+    /// </summary>
     [Fact]
     public void A_write_of_level_ONE_on_a_replica_that_goes_is_taken_along()
     {
@@ -192,7 +200,10 @@ public class MoveTests
         CallPatiently(cluster, present[1], "GET", key).ShouldBe("$9 only here");
     }
 
-    /// <summary>From three copies to one: the one that stays has missed a write that the two others acknowledged.</summary>
+    /// <summary>
+    /// The replication factor drops from three to one. The remaining replica must first catch up, because it may have
+    /// missed a write that the other two acknowledged.
+    /// </summary>
     [Fact]
     public void What_only_those_have_that_go_is_taken_over_by_those_that_stay()
     {
@@ -241,7 +252,10 @@ public class MoveTests
         ReadAll(cluster, Keys);
     }
 
-    /// <summary>Nodes die at any stage, and come back later, while clients write: what was acknowledged is there in the end, and read meanwhile.</summary>
+    /// <summary>
+    /// Nodes die and return at random stages of the move while clients write. Acknowledged writes must be readable
+    /// throughout.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -321,7 +335,7 @@ public class MoveTests
         }
     }
 
-    /// <summary>A change that moves one replica of every other partition.</summary>
+    /// <summary>Installs a map that plans to move one replica of every second partition.</summary>
     private static ClusterMap Planned(LoopCluster cluster)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
@@ -335,7 +349,10 @@ public class MoveTests
         return Step(cluster, 0, draft.ToMap());
     }
 
-    /// <summary>A pending move of one partition to a set that shares one node with the present one.</summary>
+    /// <summary>
+    /// Begins to move partition 0 to a replica set that shares only one node with the current set. Returns the map and
+    /// a key of that partition.
+    /// </summary>
     private static (ClusterMap Map, string Key) PendingApart(LoopCluster cluster)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
@@ -348,14 +365,16 @@ public class MoveTests
         return (map, KeyIn(map, 0));
     }
 
-    /// <summary>The nodes drive a change by themselves, from whatever map they are given.</summary>
+    /// <summary>Waits until all nodes have finished the change.</summary>
     private static void AwaitEnd(LoopCluster cluster) =>
         Await(cluster, () => Enumerable.Range(0, Nodes).All(node => !cluster[node].Node.View.Map!.IsChanging));
 
     private static int[] Moving(ClusterMap map) =>
         [.. Enumerable.Range(0, map.PartitionCount).Where(partition => map.MoveOf(partition) is not null)];
 
-    /// <summary>A node gets another map, as if it had been decided and made durable there; the others hear of it.</summary>
+    /// <summary>
+    /// Gives a node a new map, as if it had been decided and saved there. Gossip spreads it to the others.
+    /// </summary>
     private static void Adopt(LoopCluster cluster, int node, ClusterMap map) =>
         cluster[node].ControlTurn((control, outbox) => control.OnMapPersisted(map, cluster.Now, outbox));
 

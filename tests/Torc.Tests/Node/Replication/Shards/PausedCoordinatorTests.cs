@@ -2,7 +2,10 @@ using Torc.Core.Maps;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>A node that is paused finds requests when it wakes that were given up long ago.</summary>
+/// <summary>
+/// Tests a coordinator that resumes after a pause, and finds forwarded requests that may have been retried elsewhere
+/// long ago.
+/// </summary>
 public sealed class PausedCoordinatorTests
 {
     private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
@@ -24,14 +27,16 @@ public sealed class PausedCoordinatorTests
         other.Call("SET", key, "new").ShouldBe("+OK");
 
         _cluster.Paused = -1;
-        _cluster.Run(); // it finds what waited before it notices that it heard nothing for long
+        _cluster.Run(); // the node reads the queued request before a tick lets it notice the pause
         _cluster.Elapse(5_000);
         other.Call("GET", key).ShouldEndWith("new");
         forwarder.Call("APPEND", key, "er").ShouldBe(":5", "once it is awake it coordinates again");
         _cluster[coordinator].Call("GET", key).ShouldEndWith("newer");
     }
 
-    /// <summary>Who still waits hears that nothing was done, and asks another.</summary>
+    /// <summary>
+    /// The resumed node replies that it has not run the request, so the forwarder tries another replica.
+    /// </summary>
     [Fact]
     public void A_change_that_is_still_waited_for_goes_to_another()
     {

@@ -7,7 +7,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>One copy of a write crosses to the other data centre. Even nodes are one data centre, odd ones the other, three replicas in each.</summary>
+/// <summary>
+/// Tests that a write is sent to a remote data center only once, to a replica (the relay) that passes it on. Even nodes
+/// are one data center and odd nodes the other, with three replicas in each.
+/// </summary>
 public sealed class RelayTests
 {
     private const int ValueBytes = 10_000;
@@ -49,11 +52,11 @@ public sealed class RelayTests
         Write("EACH_QUORUM");
         foreach (int other in _others)
             _cluster.Cut(_relay, other);
-        Coordinator.Call("SET", "key", "v").ShouldBe("", "the relay reaches nobody");
+        Coordinator.Call("SET", "key", "v").ShouldBe("", "the relay cannot reach the other replicas");
         _cluster.Elapse(300);
         Coordinator.TakeOutput().ShouldBe("+OK");
         ShouldHoldEverywhere("v");
-        Coordinator.Call("SET", "key", "w").ShouldBe("+OK", "the next goes through another");
+        Coordinator.Call("SET", "key", "w").ShouldBe("+OK", "the next write uses another relay");
         ShouldHoldEverywhere("w");
     }
 
@@ -97,9 +100,9 @@ public sealed class RelayTests
         _cluster.Cut(_relay, 0);
         _cluster.Cut(_relay, _others[1]);
         _cluster.Cut(0, _others[1]);
-        Coordinator.Call("SET", "key", "v").ShouldBe("", "one of three there has answered");
+        Coordinator.Call("SET", "key", "v").ShouldBe("", "only one of three remote replicas has answered");
         _cluster.Elapse(400);
-        Coordinator.TakeOutput().ShouldBe("", "it has answered twice");
+        Coordinator.TakeOutput().ShouldBe("", "the same replica has answered twice");
         _cluster.Heal(_relay, 0);
         _cluster.Run();
         Coordinator.TakeOutput().ShouldBe("+OK");
@@ -120,7 +123,7 @@ public sealed class RelayTests
         foreach (int far in _others.Append(_relay))
             _cluster.Heal(far, 0);
         _cluster.Run();
-        Coordinator.TakeOutput().ShouldBe("", "they answered the first");
+        Coordinator.TakeOutput().ShouldBe("", "the acknowledgments belong to the first write");
         _cluster.Heal(0, _relay);
         _cluster.Run();
         Coordinator.TakeOutput().ShouldBe("+OK");
@@ -159,7 +162,7 @@ public sealed class RelayTests
         PassedWriteMessage.Write(outbox.Immediate(1), partition, coordinator: 77, BodyOfWrite());
         PassedWriteMessage.Write(outbox.Immediate(1), partition, (ushort)_others[0], BodyOfWrite());
         _cluster[_others[0]].Receive((ushort)_relay, outbox.ImmediateFrames(1).ToArray());
-        ValueAt(_others[0]).ShouldBe("", "neither a stranger nor the node itself coordinates it");
+        ValueAt(_others[0]).ShouldBe("", "the coordinator cannot be an unknown node or the receiver");
     }
 
     private static byte[] BodyOfWrite()
@@ -187,7 +190,7 @@ public sealed class RelayTests
             ValueAt(node).ShouldBe(value, $"node {node}");
     }
 
-    /// <summary>Of the node's own copy.</summary>
+    /// <summary>Returns the value in the node's own replica, or "" if there is none.</summary>
     private string ValueAt(int node)
     {
         _cluster[node].Call("TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");

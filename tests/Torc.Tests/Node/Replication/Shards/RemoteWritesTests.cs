@@ -8,7 +8,10 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>How far another data centre is behind, of the counter alone and in a cluster: even nodes are one data centre, odd ones the other.</summary>
+/// <summary>
+/// Tests the measurement of a remote data center's replication lag, both in isolation and in a cluster. Even nodes are
+/// one data center, and odd nodes the other.
+/// </summary>
 public sealed class RemoteWritesTests
 {
     private static readonly SortedDictionary<ushort, long> NoHints = [];
@@ -31,7 +34,8 @@ public sealed class RemoteWritesTests
                 }
                 else if (twin.Count > 0)
                 {
-                    // Nearly in order, sometimes not; an answer of a node that was not asked, or a second one, counts for nothing.
+                    // Acknowledge mostly in order. Acknowledgments from the wrong node, and duplicates, must be
+                    // ignored.
                     (ulong operation, ushort asked, long _) = twin[random.Chance(0.8) ? 0 : random.Below(twin.Count)];
                     writes.Answered(operation, (ushort)(asked + 1));
                     writes.Answered(operation, asked);
@@ -39,7 +43,10 @@ public sealed class RemoteWritesTests
                     twin.RemoveAll(write => write.Operation == operation);
                 }
                 foreach ((ushort known, long behind) in Lags(writes, (long)now))
-                    behind.ShouldBe(twin.Where(write => write.Node == known).Select(write => (long)now - write.At).DefaultIfEmpty(0).Max(), $"seed {seed}, node {known} at {now}");
+                    behind.ShouldBe(
+                        twin.Where(write => write.Node == known).Select(write => (long)now - write.At)
+                        .DefaultIfEmpty(0).Max(),
+                        $"seed {seed}, node {known} at {now}");
             }
         }
     }
@@ -107,7 +114,7 @@ public sealed class RemoteWritesTests
         Lag(near).BehindMicros.ShouldBeInRange(380_000, 400_000);
         near.Call("SET", "key", "x").ShouldBe("+OK");
         cluster.Elapse(200);
-        Lag(near).BehindMicros.ShouldBeInRange(580_000, 600_000, "the older one says how far");
+        Lag(near).BehindMicros.ShouldBeInRange(580_000, 600_000, "the older write determines the lag");
         foreach (int far in new[] { 1, 3, 5 })
             cluster.Heal(0, far);
         cluster.Elapse(20);

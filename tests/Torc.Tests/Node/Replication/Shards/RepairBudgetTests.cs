@@ -3,6 +3,7 @@ using Torc.Node.Replication.Repair;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
+/// <summary>Tests the token bucket that limits the bytes per second of replica repair.</summary>
 public sealed class RepairBudgetTests
 {
     private const long Rate = 1_000_000;

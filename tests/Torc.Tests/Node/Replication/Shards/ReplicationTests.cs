@@ -3,7 +3,13 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What three nodes promise, with links cut and nodes killed by hand.</summary>
+/// <summary>
+/// Tests the basic guarantees of three replicas while links are cut and nodes are killed. A turn is one batch of a
+/// shard's work, such as one pipeline.
+/// The tests use the minimal commands of <see cref="TestCommands"/>: <c>put</c> (SET), <c>see</c> (GET), <c>add</c>
+/// (INCR), <c>drop</c> (DEL), <c>prolong</c> (PEXPIREAT), <c>wipe</c> (FLUSHDB), <c>all</c> (KEYS) and <c>level</c>,
+/// which sets the read and write consistency levels.
+/// </summary>
 public class ReplicationTests
 {
     private const string Quorum = "2";
@@ -38,7 +44,7 @@ public class ReplicationTests
     [Fact]
     public void A_reply_waits_for_this_nodes_own_log_though_the_peers_answer_in_a_later_turn()
     {
-        // A key whose first replica is node 0, which therefore coordinates its changes too.
+        // Choose a key whose first replica is node 0, which therefore also coordinates its updates.
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == 0);
         foreach (string[] command in (string[][])[["put", key, "5"], ["add", key], ["see", key]])
         {
@@ -55,7 +61,7 @@ public class ReplicationTests
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         int before = _cluster[1].TimesAsked + _cluster[2].TimesAsked;
         _cluster[0].CallTogether("see k", "see k", "see other", "see k").ShouldBe("+v +v _ +v");
-        (_cluster[1].TimesAsked + _cluster[2].TimesAsked - before).ShouldBe(2, "one question for each of the two keys");
+        (_cluster[1].TimesAsked + _cluster[2].TimesAsked - before).ShouldBe(2, "one request for each of the two keys");
     }
 
     [Fact]
@@ -147,10 +153,10 @@ public class ReplicationTests
     [Fact]
     public void A_quorum_read_repairs_what_it_shows_before_it_answers()
     {
-        // Only node 0 and node 1 hold it: frames to node 2 are stuck.
+        // Only nodes 0 and 1 get the write, because messages to node 2 are held back.
         _cluster.Cut(0, 2);
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
-        // Node 2 asks somebody, finds that it is behind, and catches this row up.
+        // Node 2 asks a peer, finds its own row stale, and repairs it.
         _cluster[2].CallPatiently("see", "k").ShouldBe("+v");
         _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.ReadRepaired);
         _cluster.Kill(0);
@@ -189,7 +195,7 @@ public class ReplicationTests
     [Fact]
     public void A_write_is_stamped_again_above_one_that_had_a_faster_clock()
     {
-        // Node 0 writes with a clock ahead, as far as is allowed; node 2 hears nothing of it.
+        // Node 0 writes with a clock that is ahead but within the allowed skew. Node 2 misses the write.
         _cluster.Cut(0, 2);
         long wall = _cluster.WallMs;
         _cluster.WallMs = wall + 4_000;
@@ -232,7 +238,7 @@ public class ReplicationTests
     [Fact]
     public void A_replica_that_has_a_new_expiry_without_its_value_does_not_say_that_the_key_is_gone()
     {
-        // Found by the simulator (seed 167): the write missed node 2, the expiry that followed it did not.
+        // One replica misses the write, but receives the expiry time that follows it.
         _cluster[0].Call("put", "k", "old").ShouldBe("+OK");
         int first = _cluster[0].Node.View.Map!.ReplicasOf(_cluster[0].Node.View.Map!.PartitionOf(Torc.Core.Maps.Slots.Of("k"u8)))[0];
         int last = (first + 2) % 3;
@@ -319,7 +325,7 @@ public class ReplicationTests
     [InlineData(false)]
     public void A_node_that_lost_its_data_never_turns_an_acknowledged_write_into_nil(bool wiped)
     {
-        // Written to nodes 0 and 1 only; then node 1 loses everything, and node 0 is gone while node 1 catches up with node 2.
+        // Only nodes 0 and 1 get the writes. Node 1 then loses its data, and can reach only node 2 to catch up.
         _cluster.Cut(0, 2);
         for (int key = 0; key < 30; key++)
             _cluster[0].Call("put", $"key{key}", "v").ShouldBe("+OK");

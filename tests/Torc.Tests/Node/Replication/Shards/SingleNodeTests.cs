@@ -1,5 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
+/// <summary>
+/// Tests a cluster of one node, with the minimal commands of <see cref="TestCommands"/>: <c>put</c> (SET), <c>see</c>
+/// (GET), <c>add</c> (INCR) and <c>drop</c> (DEL).
+/// </summary>
 public class SingleNodeTests
 {
     private readonly LoopCluster _cluster = new(1, commands: TestCommands.Table);

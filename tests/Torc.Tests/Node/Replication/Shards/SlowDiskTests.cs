@@ -3,7 +3,9 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Three replicas, of which one syncs slowly, as its host tells its shards.</summary>
+/// <summary>
+/// Tests three replicas, one of which has a slow disk. The tests report slow syncs to its shards, as the server would.
+/// </summary>
 public sealed class SlowDiskTests
 {
     private const long SlowMicros = 200_000;
@@ -49,7 +51,7 @@ public sealed class SlowDiskTests
         _cluster.Kill(0);
         _cluster.Kill(2);
         _cluster[1].Call("TORC.CONSISTENCY", "READ", "ONE", "WRITE", "ONE").ShouldBe("+OK");
-        _cluster[1].Call("INCR", _key).ShouldStartWith("-UNAVAILABLE", customMessage: "what reads first needs a majority");
+        _cluster[1].Call("INCR", _key).ShouldStartWith("-UNAVAILABLE", customMessage: "INCR needs a majority");
         _cluster[1].Call("SET", _key, "5").ShouldBe("+OK");
         _cluster[1].Call("GET", _key).ShouldBe("$1 5");
     }

@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>One of three nodes comes back empty. Until it has the cluster's map it can run nothing, and its peers do not know that yet.</summary>
+/// <summary>
+/// One of three nodes restarts empty. It cannot run commands until it has the cluster map, but its peers do not know
+/// that yet.
+/// </summary>
 public sealed class StartingNodeTests
 {
     private const int Starting = 1;
@@ -13,10 +16,10 @@ public sealed class StartingNodeTests
         _cluster[0].Call("INCR", key).ShouldBe(":1");
         _cluster.Kill(Starting);
         _cluster.RestartEmpty(Starting, wiped: true);
-        _cluster.Lose(0, Starting); // the map is on its way
+        _cluster.Lose(0, Starting); // so that the node does not get the map yet
         _cluster.Lose(2, Starting);
 
-        _cluster[0].Send("INCR", key).ShouldBe("", "the node that starts is to coordinate it");
+        _cluster[0].Send("INCR", key).ShouldBe("", "the command is forwarded to the starting node");
         _cluster[Starting].Node.View.IsFormed.ShouldBeFalse();
         _cluster.Run();
 

@@ -3,7 +3,7 @@ using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Three replicas, of which one is about to stop and says so.</summary>
+/// <summary>Tests three replicas, one of which announces that it is about to stop.</summary>
 public sealed class StoppingTests
 {
     private readonly LoopCluster _cluster = new(3);
@@ -33,7 +33,7 @@ public sealed class StoppingTests
         _cluster[1].Node.Control.PeersKnowOfStop.ShouldBeFalse();
         _cluster.Run();
         _cluster[1].Node.Control.PeersKnowOfStop.ShouldBeTrue();
-        _cluster[0].Node.Control.PeersKnowOfStop.ShouldBeFalse("it is not this node that stops");
+        _cluster[0].Node.Control.PeersKnowOfStop.ShouldBeFalse("node 0 is not stopping");
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class StoppingTests
         _cluster.Cut(2, 1);
         _cluster[0].Send("TORC.CONSISTENCY", "WRITE", "ALL");
         _cluster[0].Send("INCR", _key).ShouldBe("", "node 1 coordinates it");
-        Forwarded(1).ShouldBe(0, "it is on its way");
+        Forwarded(1).ShouldBe(0, "the request has not arrived yet");
         _cluster.Heal(0, 1);
         _cluster.Run();
         Stop(1);

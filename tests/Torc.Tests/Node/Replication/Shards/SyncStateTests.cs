@@ -4,7 +4,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>What a shard remembers of its copies, across restarts.</summary>
+/// <summary>Tests that a shard remembers across restarts which of its replicas are in sync.</summary>
 public sealed class SyncStateTests
 {
     private readonly DiskShard _onDisk = new();
@@ -17,13 +17,16 @@ public sealed class SyncStateTests
         _onDisk.Stop(first.Store);
 
         (Shard second, Outbox outbox) = _onDisk.Open(nodes: 0);
-        outbox.ColdReads.ShouldBeEmpty("a host need not run what is asked for before it serves");
+        outbox.ColdReads.ShouldBeEmpty("the host does not run disk reads before the shard serves");
         second.Store.Statistics.AppendedBytesTotal.ShouldBeGreaterThan(0);
         outbox.Barrier.ShouldBe(second.Store.AppendedOffset);
         _onDisk.Stop(second.Store);
     }
 
-    /// <summary>With peers nothing counts before they were asked; a node alone has nobody to ask, and serves what is left.</summary>
+    /// <summary>
+    /// A replica with peers must catch up from them first. A single node has no peers, so it serves the data that is
+    /// left.
+    /// </summary>
     [Theory]
     [InlineData(1, false)]
     [InlineData(3, false)]

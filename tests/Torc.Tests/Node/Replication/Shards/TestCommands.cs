@@ -6,7 +6,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>The least commands that exercise each kind of operation, so that these tests do not hang on the real families.</summary>
+/// <summary>
+/// A minimal command table that exercises each kind of operation, so that replication tests do not depend on the real
+/// command families. Each entry's summary names the command that it imitates.
+/// </summary>
 internal static class TestCommands
 {
     public static CommandTable Table { get; } = new([new CommandFamily(
@@ -14,9 +17,36 @@ internal static class TestCommands
         .. InternalCommands.Specs,
         new() { Name = "put", Arity = -3, Kind = CommandKind.Write, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "SET", OnWrite = Put },
         new() { Name = "see", Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, Summary = "GET", OnRead = See },
-        new() { Name = "add", Arity = 2, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "INCR", OnWrite = Add },
-        new() { Name = "prolong", Arity = 3, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "PEXPIREAT", OnWrite = Prolong },
-        new() { Name = "drop", Arity = 2, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "DEL", OnWrite = Drop },
+        new()
+        {
+            Name = "add",
+            Arity = 2,
+            Kind = CommandKind.ReadModifyWrite,
+            Flags = CommandFlags.Write,
+            Keys = KeyPositions.One,
+            Summary = "INCR",
+            OnWrite = Add
+        },
+        new()
+        {
+            Name = "prolong",
+            Arity = 3,
+            Kind = CommandKind.ReadModifyWrite,
+            Flags = CommandFlags.Write,
+            Keys = KeyPositions.One,
+            Summary = "PEXPIREAT",
+            OnWrite = Prolong
+        },
+        new()
+        {
+            Name = "drop",
+            Arity = 2,
+            Kind = CommandKind.ReadModifyWrite,
+            Flags = CommandFlags.Write,
+            Keys = KeyPositions.One,
+            Summary = "DEL",
+            OnWrite = Drop
+        },
         new() { Name = "level", Arity = 3, Kind = CommandKind.Session, Summary = "TORC.CONSISTENCY", OnSession = Level },
         new() { Name = "wipe", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.Write, Summary = "FLUSHDB", MakePlan = () => new WipePlan() },
         new() { Name = "all", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.ReadOnly, Summary = "KEYS *", MakePlan = () => new AllPlan() },

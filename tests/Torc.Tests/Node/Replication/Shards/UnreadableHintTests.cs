@@ -7,7 +7,9 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>A fallback whose hints are mostly on disk, where they become unreadable.</summary>
+/// <summary>
+/// Tests hinted handoff when the node that stores the hints (the fallback) cannot read them from its disk.
+/// </summary>
 public sealed class UnreadableHintTests
 {
     private const int Keys = 60;

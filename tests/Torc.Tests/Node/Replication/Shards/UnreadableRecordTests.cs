@@ -6,8 +6,8 @@ using Torc.Storage.Disk;
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
-/// Disks that fail to read, on a copy that was wiped and has become whole by an exchange: that it caught up before says nothing of records that cannot be read
-/// later. It catches up again, and has a Merkle tree of exactly its rows afterwards.
+/// Tests disk read errors on a replica that was wiped and has caught up. That catch-up does not cover records that
+/// become unreadable later, so the replica must catch up again, and end with a Merkle tree that matches its rows.
 /// </summary>
 public sealed class UnreadableRecordTests
 {
@@ -37,7 +37,10 @@ public sealed class UnreadableRecordTests
         _cluster.Events.Clear();
     }
 
-    /// <summary>The tree that is built again, to find such records, lacks the row; when it can be read again nothing else tells that.</summary>
+    /// <summary>
+    /// The periodic rebuild of the Merkle tree leaves out the unreadable row. Once the row is readable again, nothing
+    /// else would reveal that the tree lacks it.
+    /// </summary>
     [Fact]
     public void A_record_that_cannot_be_read_for_a_moment_while_rows_are_read_again_is_noticed()
     {
@@ -48,7 +51,7 @@ public sealed class UnreadableRecordTests
         AssertWhole();
         Disk.FailNextReads(ColdRead.AttemptsMax, successesBefore: 3);
         _cluster.Elapse(10_000);
-        Count(NodeEventKind.PartitionIncomplete).ShouldBe(2, "an earlier catching up does not cover it");
+        Count(NodeEventKind.PartitionIncomplete).ShouldBe(2, "a new error needs a new catch-up");
         AssertWhole();
     }
 

@@ -4,7 +4,10 @@ using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>Writes take, and are counted under, the routes that the table in docs/ARCHITECTURE.md predicts.</summary>
+/// <summary>
+/// Checks that each write uses the protocol (route) that the table in docs/ARCHITECTURE.md predicts, and is counted
+/// under that route's label.
+/// </summary>
 public sealed class WriteRouteTests
 {
     [Theory]

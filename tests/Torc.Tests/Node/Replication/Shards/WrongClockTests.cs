@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>One of three nodes has a clock that is an hour off: it judges and makes deadlines by what the others' say.</summary>
+/// <summary>
+/// One of three nodes has a clock that is an hour off. It must compute and check expiry times with the time that its
+/// peers report.
+/// </summary>
 public sealed class WrongClockTests
 {
     private const int Wrong = 1;
@@ -40,7 +43,7 @@ public sealed class WrongClockTests
         _cluster[Wrong].CallPatiently("GET", "key").ShouldBe("$1 v");
         _cluster.Elapse(5_000);
         _cluster[Wrong].ClockErrorMs = 0;
-        _cluster[Wrong].CallPatiently("GET", "key").ShouldBe("$1 v", "it was set right");
+        _cluster[Wrong].CallPatiently("GET", "key").ShouldBe("$1 v", "the key must exist after the clock is corrected");
     }
 
     private void ExpectAll(string prefix, string reply)

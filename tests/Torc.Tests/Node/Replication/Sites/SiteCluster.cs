@@ -6,7 +6,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Sites;
 
-/// <summary>A cluster whose messages take time only between sites. Node i is in site i mod their number.</summary>
+/// <summary>
+/// A cluster whose messages take time only between sites (data centers). Nodes are assigned to sites round-robin, and a
+/// layout such as "2+2+1" gives the number of replicas in each site.
+/// </summary>
 internal sealed class SiteCluster
 {
     private const int TickMs = 20, ReplyMsMax = 5_000;
@@ -34,7 +37,8 @@ internal sealed class SiteCluster
             Distances = _distances,
         };
         Nodes = [.. Enumerable.Range(0, nodes).Select(index => Loop[index])];
-        Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
+        // Wait until the catch-ups at startup are old enough that peers may commit along with their votes.
+        Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
     }
 
     public LoopCluster Loop { get; }
@@ -43,7 +47,9 @@ internal sealed class SiteCluster
 
     public int SiteOf(LoopNode node) => node.Index % _distances.Count;
 
-    /// <summary>Returns the replies, and their time in round trips to the nearest site that is linked.</summary>
+    /// <summary>
+    /// Runs a pipeline. Returns its replies, and its latency in round trips to the nearest reachable site.
+    /// </summary>
     public (string Replies, double RoundTrips) Call(LoopNode node, params string[] commands)
     {
         node.SendTogether(commands);
@@ -54,7 +60,7 @@ internal sealed class SiteCluster
         return (node.TakeOutput(), elapsedMs * 1_000.0 / (2 * oneWayMicros));
     }
 
-    /// <summary>Returns the milliseconds that have passed.</summary>
+    /// <summary>Lets time pass until all commands are answered, and returns the elapsed milliseconds.</summary>
     public int AwaitReplies(params LoopNode[] nodes)
     {
         Loop.Run();

@@ -4,7 +4,10 @@ using Torc.Simulator.Defects;
 
 namespace Torc.Tests.Node.Replication.Sites;
 
-/// <summary>What a write batch leaves behind when the links between sites fall silent.</summary>
+/// <summary>
+/// Tests which locks a transaction leaves behind when the links between sites (data centers) are cut. A layout such as
+/// "2+2+1" gives the number of replicas in each site.
+/// </summary>
 public sealed class SiteCutTests
 {
     private const string ReadScript = "EVAL return(redis.call('GET','a')+redis.call('GET','b')) 2 a b";
@@ -62,7 +65,9 @@ public sealed class SiteCutTests
         cluster.Call(cluster.Nodes[1], "GET a").Replies.ShouldBe("$1 1");
     }
 
-    /// <summary>The cut begins this long after the transaction in site 0. A round trip takes 80 ms.</summary>
+    /// <summary>
+    /// The cut begins <paramref name="cutAtMs"/> after the transaction starts in site 0. A round trip takes 80 ms.
+    /// </summary>
     [Theory]
     [InlineData(-200, false, false)]
     [InlineData(0, false, false)]
@@ -98,7 +103,8 @@ public sealed class SiteCutTests
         LoopNode node = cluster.Nodes[2];
         CutOff(cluster, site: 2);
         WriteLocally(cluster, node).ShouldBe("+OK");
-        cluster.Loop.Elapse(1_000); // the write has bypassed its relays, and no replica has answered
+        // By now the write has been resent directly to each remote replica, and none has answered.
+        cluster.Loop.Elapse(1_000);
 
         node.CallTogether("MULTI", "INCR a", "INCR b", "EXEC");
         cluster.Loop.Elapse(2 * cluster.Loop.Options.PeerSilenceMs);

@@ -4,7 +4,12 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Replication.Sites;
 
-/// <summary>Like <see cref="StagedDefectTests"/>, in three sites with the nodes 0 and 3, 1 and 4, and 2.</summary>
+/// <summary>
+/// Like <see cref="StagedDefectTests"/>, each schedule must show its anomaly only with its deliberate defect. The three
+/// sites (data centers) have nodes 0 and 3, nodes 1 and 4, and node 2.
+/// An update travels in a chain from its proposer through another local replica (the promiser), which promises to
+/// reject older writes, to an acceptor in another site.
+/// </summary>
 public sealed class SiteDefectTests
 {
     private const int Third = 2;

@@ -3,6 +3,10 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Replication.Sites;
 
+/// <summary>
+/// Counts the round trips between sites (data centers). A layout such as "2+2+1" gives the number of replicas in each
+/// site.
+/// </summary>
 public sealed class SiteRoundTripTests
 {
     private static readonly string LongValue = new('v', 5_000);

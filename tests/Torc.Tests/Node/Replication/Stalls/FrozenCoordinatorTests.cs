@@ -3,7 +3,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Replication.Stalls;
 
-/// <summary>The coordinator of the key "k" stops answering, while its links stay open.</summary>
+/// <summary>
+/// The coordinator of the key "k" stops answering, while its links stay open. The client's node then hedges, that is,
+/// sends the request to another replica as well.
+/// </summary>
 public sealed class FrozenCoordinatorTests
 {
     private const int WaitMsMax = 300;
@@ -20,7 +23,7 @@ public sealed class FrozenCoordinatorTests
 
     private LoopNode First => _nodes[0];
 
-    /// <summary>The client's node is the next coordinator, another replica, or no replica.</summary>
+    /// <summary>The client's node is the next coordinator, another replica, or not a replica.</summary>
     [Theory]
     [InlineData(1, 0)]
     [InlineData(2, 0)]
@@ -206,7 +209,7 @@ public sealed class FrozenCoordinatorTests
     [Fact]
     public void The_lock_of_a_frozen_client_node_is_dropped()
     {
-        _nodes[3].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that the script takes a hold
+        _nodes[3].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that the script locks its key
         _nodes[3].Send("EVAL", "return redis.call('INCR', KEYS[1])", "1", "k");
         _cluster.Paused = _nodes[3].Index;
         _cluster.Run();

@@ -6,7 +6,10 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Replication.Stalls;
 
-/// <summary>Node F freezes while node A runs a command on a single key. Node B is the third replica.</summary>
+/// <summary>
+/// Node F freezes while node A runs a command on a single key. Node B is the third replica. Proposals, acceptances and
+/// promises are the messages of Paxos, and a hedge is a second attempt at another coordinator.
+/// </summary>
 public sealed class FrozenReplicaTests
 {
     private const int F = 0, A = 1, B = 2;

@@ -13,7 +13,9 @@ public sealed class FrozenTransactionTests
     private const int F = 0, A = 1, B = 2;
     private const int WaitMsMax = 500;
 
-    /// <summary>B has missed a write, and its promise to F makes it refuse the repair.</summary>
+    /// <summary>
+    /// B has missed a write, and refuses the repair because it has promised F to reject older writes.
+    /// </summary>
     [Fact]
     public void A_transaction_does_not_wait_for_the_frozen_vote_on_every_attempt()
     {
@@ -82,7 +84,10 @@ public sealed class FrozenTransactionTests
         reply.ShouldBe("*2 :1 :1");
     }
 
-    /// <summary>With five replicas there is no early commit, so a recovery aborts the batch.</summary>
+    /// <summary>
+    /// Starts a transaction whose votes are delayed. With five replicas, peers do not commit along with their votes, so
+    /// a recovery aborts the batch.
+    /// </summary>
     private static Stage WithUndecidedTransaction()
     {
         var stage = new Stage([0, 1, 2, 3, 4]);
@@ -99,6 +104,7 @@ public sealed class FrozenTransactionTests
         stage.Delay(static (_, _, kind) => kind == Kind.Vote);
     }
 
+    /// <summary>A claim reserves a contended key for waiting work, and makes younger writes wait.</summary>
     [Fact]
     public void The_claims_of_a_node_that_has_woken_count_only_once_it_is_responsive()
     {

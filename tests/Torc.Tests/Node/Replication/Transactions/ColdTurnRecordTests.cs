@@ -3,6 +3,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
+/// <summary>
+/// On a single shard, a transaction runs and commits in one step (a turn), and logs all its writes in one reused
+/// record, the turn record. Tests that this fast path resumes after that record has left memory.
+/// </summary>
 public sealed class ColdTurnRecordTests
 {
     [Fact]

@@ -6,7 +6,11 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>Transactions whose keys are on several shards of a node, as those of a job queue are.</summary>
+/// <summary>
+/// Tests transactions whose keys are on several shards of a node, as those of a job queue are. A dry run of a script
+/// discovers its undeclared keys. A shard keeps a mirror (a cached copy) of another shard's large row, so that
+/// transactions need not fall back to holds (locks at each key's coordinator).
+/// </summary>
 public sealed class CrossShardTests
 {
     private const int Shards = 4, Elements = 200;
@@ -101,7 +105,7 @@ public sealed class CrossShardTests
                     model[from] = Items();
                     Run(node, $"DEL {from}", Push(from));
                     break;
-                case 1: // more differences than a feed keeps
+                case 1: // more changes than are kept for updating a mirror
                     Run(node, [.. Enumerable.Repeat($"LSET {from} {index} {new string('x', 700)}", 400)]);
                     Run(node, $"LSET {from} {index} {model[from][index]}").ShouldBe("+OK");
                     break;

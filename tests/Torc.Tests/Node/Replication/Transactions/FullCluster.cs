@@ -35,7 +35,7 @@ internal static class FullCluster
 
     public static string RefusalOf(StorageMode mode) => mode == StorageMode.Memory ? "-OOM " : "-DISKFULL ";
 
-    /// <summary>From now on the node's disks give no more space than they have given.</summary>
+    /// <summary>Limits the node's disks to the space that is already in use.</summary>
     public static void StopDiskGrowth(this LoopNode node)
     {
         foreach (CrashableDisk disk in node.Disks)

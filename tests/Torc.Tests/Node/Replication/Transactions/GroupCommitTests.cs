@@ -7,6 +7,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
+/// <summary>
+/// Tests group commit, in which a shard runs all waiting transactions and commits them as one write batch.
+/// </summary>
 public sealed class GroupCommitTests
 {
     private const string Increment = "EVAL \"return redis.call('INCR', KEYS[1])\" 1";
@@ -203,7 +206,7 @@ public sealed class GroupCommitTests
         }
     }
 
-    /// <summary>Carries all that node 0 has sent, and then all that it is sent.</summary>
+    /// <summary>Delivers all messages from node 0, and then all messages to it.</summary>
     private static void Exchange(LoopCluster cluster)
     {
         foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(0, 1), (0, 2), (1, 0), (2, 0)])

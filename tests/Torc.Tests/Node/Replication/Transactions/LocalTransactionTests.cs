@@ -3,13 +3,16 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>Units on one node, whose log is cut anywhere.</summary>
+/// <summary>Tests transactions on a single node whose log is truncated at any point by a crash.</summary>
 public sealed class LocalTransactionTests
 {
     private static readonly StorageOptions Storage =
         new() { SegmentBytes = 1 << 20, ResidentBytesMax = 16 << 20, Durability = Durability.Always };
 
-    /// <summary>The keys lie in several partitions. Whatever a loss of power leaves of the last write to the log, all are changed or none.</summary>
+    /// <summary>
+    /// The keys are in several partitions. However much of the last log write survives a power loss, either all keys
+    /// change or none.
+    /// </summary>
     [Fact]
     public void A_crash_leaves_all_of_a_unit_or_nothing()
     {
@@ -32,7 +35,9 @@ public sealed class LocalTransactionTests
         found.Values.ShouldAllBe(static count => count > 10);
     }
 
-    /// <summary>The log is written with the next tick, and synced after.</summary>
+    /// <summary>
+    /// Lets the next tick write the log, and returns the disk images that a crash before the sync could leave.
+    /// </summary>
     private static List<CrashableDisk> ImagesOfNextWrite(LoopCluster cluster)
     {
         CrashableDisk disk = cluster[0].Disks[0];

@@ -138,7 +138,7 @@ public sealed class RefusedTransactionTests
         cluster.Pipeline(1, $"EXISTS {{a}}text|EXISTS {pairs}").ShouldBe(":0 :400");
     }
 
-    /// <summary>The log needs more segment files for it than it keeps ready.</summary>
+    /// <summary>The transaction needs more segment files than the log has preallocated.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -2,7 +2,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>Reserved space is returned promptly, and does not get in the way of other clients.</summary>
+/// <summary>
+/// Tests that the log space that a transaction reserves is released promptly, and does not block other clients.
+/// </summary>
 public sealed class ReservationTests
 {
     [Theory]

@@ -12,8 +12,8 @@ internal sealed class ScriptedClient
     private readonly Session _session;
     private readonly IEnumerator<string?> _commands;
 
-    /// <param name="node">The node that it connects to.</param>
-    /// <param name="script">Yields commands as words, or null to pause for one step.</param>
+    /// <param name="node">The node that the client connects to.</param>
+    /// <param name="script">Yields commands with space-separated arguments, or null to pause for one step.</param>
     public ScriptedClient(LoopNode node, Func<ScriptedClient, IEnumerable<string?>> script)
     {
         _node = node;
@@ -24,7 +24,7 @@ internal sealed class ScriptedClient
     /// <summary>The reply to the last command, with spaces for line ends.</summary>
     public string Reply { get; private set; } = "";
 
-    /// <summary>Lets the clients work for so many milliseconds, each of which is one hop between nodes.</summary>
+    /// <summary>Runs the clients for the given time. A message between nodes takes one millisecond.</summary>
     public static void Run(LoopCluster cluster, IReadOnlyList<ScriptedClient> clients, int milliseconds)
     {
         for (int elapsed = 0; elapsed < milliseconds; elapsed++)

@@ -2,12 +2,14 @@ using Torc.Core.Maps;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>The commit protocol below cluster level 7, when its coordinator dies at any moment.</summary>
+/// <summary>Tests the legacy commit protocol (below cluster level 7) when its coordinator dies at any step.</summary>
 public sealed class TransactionsInOnePartitionTests
 {
     private const int StepsMax = 40;
 
-    /// <summary>Some deaths come too early for the unit to count, and some too late to stop it.</summary>
+    /// <summary>
+    /// Both outcomes must occur: an early failure aborts the transaction, and a late one cannot stop it.
+    /// </summary>
     [Fact]
     public void All_keys_are_changed_or_none()
     {
@@ -18,7 +20,9 @@ public sealed class TransactionsInOnePartitionTests
         outcomes.ShouldBe(["*3 $1 0 $1 0 $1 0", "*3 $1 1 $1 1 $1 1"], ignoreOrder: true);
     }
 
-    /// <summary>The client's node runs the unit again at the next coordinator, where it counts once.</summary>
+    /// <summary>
+    /// The client's node retries the transaction at the next coordinator, and it must take effect once.
+    /// </summary>
     [Fact]
     public void A_client_that_was_answered_finds_all()
     {
@@ -30,7 +34,8 @@ public sealed class TransactionsInOnePartitionTests
             cluster.Elapse(10_000);
             bool isDone = cluster[client].TakeOutput() == "*3 :1 :1 :1";
             answered += isDone ? 1 : 0;
-            cluster[client].CallPatiently("MGET", "{t}a", "{t}b", "{t}c").ShouldBeOneOf(isDone ? ["*3 $1 1 $1 1 $1 1"] : ["*3 $1 1 $1 1 $1 1", "*3 $1 0 $1 0 $1 0"]);
+            cluster[client].CallPatiently("MGET", "{t}a", "{t}b", "{t}c")
+                .ShouldBeOneOf(isDone ? ["*3 $1 1 $1 1 $1 1"] : ["*3 $1 1 $1 1 $1 1", "*3 $1 0 $1 0 $1 0"]);
         }
         answered.ShouldBeGreaterThan(StepsMax / 2);
     }
@@ -46,7 +51,10 @@ public sealed class TransactionsInOnePartitionTests
         return cluster[reader].CallPatiently("MGET", "{t}a", "{t}b", "{t}c");
     }
 
-    /// <summary>A client of another node than the keys' coordinator sends a unit, and so many messages are delivered.</summary>
+    /// <summary>
+    /// Sends a transaction through a node that is not the keys' coordinator, and runs the given number of message
+    /// delivery steps.
+    /// </summary>
     private static (LoopCluster Cluster, int Coordinator, int Client) Begin(string command, int steps)
     {
         var cluster = new LoopCluster(3, levelMax: ClusterLevel.Collections);

@@ -4,6 +4,10 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
+/// <summary>
+/// A single shard logs the writes of its last transaction in one record (the turn record), which it replays at startup.
+/// Tests that the replay does not undo an eviction.
+/// </summary>
 public sealed class TurnRecordEvictionTests
 {
     [Theory]

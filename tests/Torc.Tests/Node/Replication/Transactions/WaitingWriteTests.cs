@@ -4,7 +4,11 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>A SET arrives at node 1 while an older transaction on node 0 keeps renewing its claim on the key.</summary>
+/// <summary>
+/// A SET arrives at node 1 while an older transaction on node 0 keeps renewing its claim on the key. A claim makes
+/// younger work wait. It comes either from a group of optimistic transactions that is retrying, or from a script that
+/// holds the key.
+/// </summary>
 public sealed class WaitingWriteTests
 {
     [Fact]

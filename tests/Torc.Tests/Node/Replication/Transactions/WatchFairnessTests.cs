@@ -5,7 +5,10 @@ using Torc.Node.Replication.Commits;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>WATCH loops on busy keys, in virtual time, with one millisecond between nodes.</summary>
+/// <summary>
+/// Tests WATCH loops on busy keys, in virtual time, with one millisecond between nodes. After two aborts, a client's
+/// WATCH claims its keys, which makes younger writes wait for a short lease.
+/// </summary>
 public sealed class WatchFairnessTests(ITestOutputHelper output)
 {
     private const int Keys = 5, Clients = 30, LoadMs = 4_000;
@@ -176,7 +179,9 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
         return longestMs;
     }
 
-    /// <summary>Repeats an attempt until the load ends. It has failed if it ends with an empty command.</summary>
+    /// <summary>
+    /// Repeats an attempt until the load ends. An attempt signals failure by yielding an empty command last.
+    /// </summary>
     private IEnumerable<string?> Loop(Func<IEnumerable<string?>> attempt)
     {
         List<long> successes = [];

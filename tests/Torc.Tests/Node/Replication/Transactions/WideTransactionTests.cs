@@ -4,7 +4,9 @@ namespace Torc.Tests.Node.Replication.Transactions;
 
 public sealed class WideTransactionTests
 {
-    /// <summary>A client that tracks its reads always uses holds.</summary>
+    /// <summary>
+    /// With CLIENT TRACKING, a transaction always holds (locks) its keys instead of running optimistically.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

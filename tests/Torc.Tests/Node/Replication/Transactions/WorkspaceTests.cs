@@ -9,7 +9,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>The locks that a group's drafts respect, and the versions that they get.</summary>
+/// <summary>
+/// Tests the workspace in which a group of transactions keeps its uncommitted writes: which locks those writes wait
+/// for, and which versions they get.
+/// </summary>
 public sealed class WorkspaceTests
 {
     private const string Key = "k";
@@ -44,7 +47,7 @@ public sealed class WorkspaceTests
         LoopNode node = cluster[0];
         var sent = new SentWrites();
         node.Interceptor = sent;
-        node.HoldsOwnFrames = true; // so that the key's shard does not hear of the batches
+        node.HoldsOwnFrames = true; // so that the key's shard does not receive the batches
         var ahead = new Version((ulong)(cluster.WallMs + 1) << Version.CounterBits, 0);
         int owner = node.ShardOf(Key);
 
