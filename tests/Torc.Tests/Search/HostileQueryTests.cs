@@ -9,10 +9,11 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search;
 
-/// <summary>Whatever comes is answered, with an error if need be; nothing else is thrown.</summary>
+/// <summary>Malformed or oversized search input must get a reply or an error reply, and must never throw.</summary>
 public sealed class HostileQueryTests
 {
-    private const string Create = "FT.CREATE i SCHEMA t TEXT PHONETIC dm:en g TAG INDEXMISSING n NUMERIC p GEO v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC COSINE";
+    private const string Create =
+        "FT.CREATE i SCHEMA t TEXT PHONETIC dm:en g TAG INDEXMISSING n NUMERIC p GEO v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC COSINE";
 
     private readonly SplitIndex _index = new(Create);
     private readonly SeededRandom _random = new(3);
@@ -76,7 +77,8 @@ public sealed class HostileQueryTests
         _index.Limits = new SearchLimits { ResultsMax = 10 };
         _index.Search("*", "LIMIT", int.MaxValue, int.MaxValue).Text.ShouldContain("(search-results-max)");
         _index.Keys("@g:{g1}", "LIMIT", 0, int.MaxValue).ShouldBe(["k1"]);
-        _index.Search("@g:{g1*}", "LIMIT", 0, 11).Text.ShouldContain("(search-results-max)"); // no part has 11 alone
+        // Only the merged result exceeds the limit, because no single shard has 11 matches.
+        _index.Search("@g:{g1*}", "LIMIT", 0, 11).Text.ShouldContain("(search-results-max)");
         _index.Search("*=>[KNN 11 @v $v]", "PARAMS", 2, "v", "ab").Text.ShouldContain("(search-results-max)");
         _index.Ask(SplitIndex.Line("FT.TAGVALS i g")).Text.ShouldContain("(search-results-max)");
     }
@@ -84,17 +86,28 @@ public sealed class HostileQueryTests
     [Fact]
     public void Random_queries_and_options_get_a_reply()
     {
-        string[] pieces = ["(", ")", "|", "-", "~", "*", "%", "\"", "'", "w'", "\\", " ", " ", "@t:", "@g:{", "}", "@n:[", "@n>", "]", "@p:[1 1 ", "km", "$v", "$", "hello", "the", "1 ", "inf",
-            "=>", "{$weight:", "{$slop:", ";", "[KNN 1 @v $v", "@v:[VECTOR_RANGE 1 $v]", " AS d", "ismissing(@g)", "é", "\0"];
-        string[] words = ["LIMIT", "RETURN", "SORTBY", "HIGHLIGHT", "SUMMARIZE", "FIELDS", "INKEYS", "INFIELDS", "FILTER", "GEOFILTER", "SLOP", "INORDER", "DIALECT", "WITHSCORES", "WITHSORTKEYS",
-            "AS", "LEN", "FRAGS", "0", "1", "1", "-1", "t", "n", "v", "p", "g", "", "99999999999"];
+        string[] pieces =
+        [
+            "(", ")", "|", "-", "~", "*", "%", "\"", "'", "w'", "\\", " ", " ", "@t:", "@g:{", "}", "@n:[", "@n>", "]",
+            "@p:[1 1 ", "km", "$v", "$", "hello", "the", "1 ", "inf",
+            "=>", "{$weight:", "{$slop:", ";", "[KNN 1 @v $v", "@v:[VECTOR_RANGE 1 $v]", " AS d", "ismissing(@g)",
+            "é", "\0"
+        ];
+        string[] words =
+        [
+            "LIMIT", "RETURN", "SORTBY", "HIGHLIGHT", "SUMMARIZE", "FIELDS", "INKEYS", "INFIELDS", "FILTER",
+            "GEOFILTER", "SLOP", "INORDER", "DIALECT", "WITHSCORES", "WITHSORTKEYS",
+            "AS", "LEN", "FRAGS", "0", "1", "1", "-1", "t", "n", "v", "p", "g", "", "99999999999"
+        ];
         int answered = 0;
         for (int round = 0; round < 4000; round++)
         {
             byte[] query = round % 2 == 0 ? Encoding.UTF8.GetBytes(string.Concat(Some(pieces, 7))) : "hello | sec*"u8.ToArray();
             if (round % 10 == 0 && query.Length > 0)
                 query[_random.Below(query.Length)] = (byte)(0x80 + _random.Below(0x80));
-            CommandBuffer command = SplitIndex.Command(["FT.PROFILE", "i", "SEARCH", "QUERY", query, "PARAMS", 2, "v", "ab", .. round % 2 == 0 ? [] : Some(words, 4)]);
+            CommandBuffer command = SplitIndex.Command(
+                ["FT.PROFILE", "i", "SEARCH", "QUERY", query, "PARAMS", 2, "v", "ab",
+                .. round % 2 == 0 ? [] : Some(words, 4)]);
             RespValue reply = _index.Ask(command, round % 4 < 2 ? RespProtocol.Resp2 : RespProtocol.Resp3);
             Assert.True(!reply.IsError || reply.Text.StartsWith("ERR "));
             answered += reply.IsError ? 0 : 1;
@@ -105,12 +118,20 @@ public sealed class HostileQueryTests
     [Fact]
     public void Random_paths_and_broken_documents_are_refused_or_indexed()
     {
-        string[] steps = [".a", ".b", "[", "]", "[0]", "[-1]", "[*]", "..", ".*", "[?", "(", ")", "@", "==", ">1", "'", "\"a\"", ":", ",", "\\", " ", "length(", "!", "1e999", "[::0]", "[0:2147483647]", "[-9007199254740991:]"];
-        string[] texts = ["""{"a":[1,"x",{"b":null,"a":true}],"b":{"a":"\ud800"}}""", """{"a":1,"a":2}""", """{"a":[1,""", "", "text", "[1]]", new string('[', 500) + new string(']', 500)];
+        string[] steps =
+            [".a", ".b", "[", "]", "[0]", "[-1]", "[*]", "..", ".*", "[?", "(", ")", "@", "==", ">1", "'", "\"a\"", ":", ",", "\\",
+            " ", "length(", "!", "1e999", "[::0]", "[0:2147483647]", "[-9007199254740991:]"];
+        string[] texts =
+        [
+            """{"a":[1,"x",{"b":null,"a":true}],"b":{"a":"\ud800"}}""", """{"a":1,"a":2}""", """{"a":[1,""",
+            "", "text", "[1]]", new string('[', 500) + new string(']', 500)
+        ];
         int indexed = 0;
         for (int round = 0; round < 400; round++)
         {
-            CommandBuffer create = SplitIndex.Command("FT.CREATE", "i", "ON", round % 2 == 0 ? "STRING" : "JSON", "SCHEMA", "$" + string.Concat(Some(steps, 5)), "TAG");
+            CommandBuffer create = SplitIndex.Command(
+                "FT.CREATE", "i", "ON", round % 2 == 0 ? "STRING" : "JSON",
+                "SCHEMA", "$" + string.Concat(Some(steps, 5)), "TAG");
             if (!IndexDefinition.TryParse(create, out IndexDefinition? definition, out _))
                 continue;
             var part = new IndexPart(definition, 0);
@@ -143,7 +164,8 @@ public sealed class HostileQueryTests
         _index.Search("one -\"three two\"", "LIMIT", 0, 0).Items[0].Integer.ShouldBe(15);
         steps.ShouldBeGreaterThan(30);
         _index.StepWork = 1;
-        _index.Search("hello", "RETURN", 4, "n", "g", "t", "p").ToString().ShouldBe("""[(integer) 1, "mine", ["n", "1", "g", "ada", "t", "hello world", "p", "1,1"]]""");
+        _index.Search("hello", "RETURN", 4, "n", "g", "t", "p").ToString()
+            .ShouldBe("""[(integer) 1, "mine", ["n", "1", "g", "ada", "t", "hello world", "p", "1,1"]]""");
     }
 
     [Fact]

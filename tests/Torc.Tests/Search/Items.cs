@@ -7,19 +7,25 @@ using Torc.Search.Documents;
 
 namespace Torc.Tests.Search;
 
-/// <summary>A document as a plain program sees it.</summary>
-internal sealed record Item(string Key, int Written, long ExpiresAtMs, string[] Tags, double[] Prices, string[] Title, string[] Body, (double Longitude, double Latitude)[] Places);
+/// <summary>A document in the reference model. <c>Written</c> is the sequence number of its last write.</summary>
+internal sealed record Item(
+    string Key, int Written, long ExpiresAtMs, string[] Tags, double[] Prices, string[] Title, string[] Body,
+    (double Longitude, double Latitude)[] Places);
 
-/// <summary>A query's text, and what a plain program makes of it.</summary>
+/// <summary>A query's text, and the equivalent predicate on the reference model.</summary>
 internal sealed record Condition(string Text, Func<Item, bool> Holds);
 
-/// <summary>Random documents and queries over them, with a twin that knows nothing of the engine.</summary>
+/// <summary>
+/// Generates random documents and queries. Each document is stored both in a search index and in a naive reference
+/// model, so that tests can compare their results.
+/// </summary>
 internal sealed class Items(ulong seed, bool isJson)
 {
-    /// <summary>The words of a family have one stem.</summary>
+    /// <summary>Groups of words that share a stem.</summary>
     private static readonly string[][] Families =
     [
-        ["run", "runs", "running"], ["cat", "cats"], ["connect", "connected", "connection"], ["blue"], ["glue"], ["green"], ["queen", "queens"], ["zürich"], ["x_1"], ["42"],
+        ["run", "runs", "running"], ["cat", "cats"], ["connect", "connected", "connection"], ["blue"], ["glue"],
+        ["green"], ["queen", "queens"], ["zürich"], ["x_1"], ["42"],
     ];
 
     private static readonly string[] Words = [.. Families.SelectMany(family => family)];
@@ -32,7 +38,8 @@ internal sealed class Items(ulong seed, bool isJson)
     public Dictionary<string, Item> All { get; } = [];
 
     public SplitIndex Index { get; } = new(isJson
-        ? "FT.CREATE i ON JSON SCHEMA $.tags[*] AS tags TAG INDEXMISSING $.offer.prices AS price NUMERIC INDEXMISSING $.title AS title TEXT WEIGHT 2 SORTABLE \"$['body']\" AS body TEXT $.places AS place GEO"
+        ? "FT.CREATE i ON JSON SCHEMA $.tags[*] AS tags TAG INDEXMISSING $.offer.prices AS price NUMERIC INDEXMISSING "
+            + "$.title AS title TEXT WEIGHT 2 SORTABLE \"$['body']\" AS body TEXT $.places AS place GEO"
         : "FT.CREATE i SCHEMA tags TAG INDEXMISSING price NUMERIC INDEXMISSING title TEXT WEIGHT 2 SORTABLE body TEXT place GEO");
 
     public IEnumerable<Item> Live => All.Values.Where(item => item.ExpiresAtMs == 0 || item.ExpiresAtMs > Index.NowMs);
@@ -41,7 +48,8 @@ internal sealed class Items(ulong seed, bool isJson)
     {
         int most = isJson ? 3 : 1;
         Item item = All[key] = new Item(
-            key, ++_written, Random.Chance(0.1) ? Index.NowMs + Random.Below(300) : 0, Some(3, () => Pick(Tags)), Some(most, () => (Random.Below(80) - 20) / 2.0),
+            key, ++_written, Random.Chance(0.1) ? Index.NowMs + Random.Below(300) : 0,
+            Some(3, () => Pick(Tags)), Some(most, () => (Random.Below(80) - 20) / 2.0),
             Some(4, () => Pick(Words)), Some(9, () => Pick(Words)), Some(most, () => (Random.Below(100) / 10.0, 45 + Random.Below(100) / 10.0)));
         string title = Prose(item.Title), body = Prose(item.Body);
         string[] places = [.. item.Places.Select(place => FormattableString.Invariant($"{place.Longitude},{place.Latitude}"))];
@@ -51,7 +59,8 @@ internal sealed class Items(ulong seed, bool isJson)
             ("price", item.Prices.Length > 0 ? item.Prices[0] : null), ("place", places.FirstOrDefault()),
         ];
         Document document = isJson
-            ? Document.OfJson(JsonSerializer.SerializeToUtf8Bytes(new { body, tags = item.Tags, offer = new { title = "no", prices = item.Prices }, title, places }))
+            ? Document.OfJson(JsonSerializer.SerializeToUtf8Bytes(
+                new { body, tags = item.Tags, offer = new { title = "no", prices = item.Prices }, title, places }))
             : SplitIndex.Pairs([.. pairs.Where(pair => pair.Value is not null).SelectMany(pair => new[] { pair.Name, pair.Value! })]);
         Index.Put(key, document, item.ExpiresAtMs).ShouldBeTrue();
     }
@@ -88,7 +97,10 @@ internal sealed class Items(ulong seed, bool isJson)
 
     private static double Kilometers((double Longitude, double Latitude) from, (double Longitude, double Latitude) to)
     {
-        (double a, double b, double between) = (double.DegreesToRadians(from.Latitude), double.DegreesToRadians(to.Latitude), double.DegreesToRadians(from.Longitude - to.Longitude));
+        (double a, double b, double between) = (
+            double.DegreesToRadians(from.Latitude),
+            double.DegreesToRadians(to.Latitude),
+            double.DegreesToRadians(from.Longitude - to.Longitude));
         return 6372.797560856 * Math.Acos(Math.Min(1, Math.Sin(a) * Math.Sin(b) + Math.Cos(a) * Math.Cos(b) * Math.Cos(between)));
     }
 
@@ -116,11 +128,17 @@ internal sealed class Items(ulong seed, bool isJson)
         bool Has(Item item, Func<string, bool> fits) => item.Tags.Any(found => fits(found.ToLowerInvariant()));
         return Random.Below(16) switch
         {
-            0 or 1 => new($"@tags:{{{tag.Replace("-", "\\-")} | \"{other}\"}}", item => Has(item, found => found == tag.ToLowerInvariant() || found == other.ToLowerInvariant())),
-            2 => Random.Chance(0.5) ? new("@tags:{u1*}", item => Has(item, found => found.StartsWith("u1"))) : new("@tags:{*RED}", item => Has(item, found => found.EndsWith("red"))),
+            0 or 1 => new(
+                $"@tags:{{{tag.Replace("-", "\\-")} | \"{other}\"}}",
+                item => Has(item, found => found == tag.ToLowerInvariant() || found == other.ToLowerInvariant())),
+            2 => Random.Chance(0.5)
+                ? new("@tags:{u1*}", item => Has(item, found => found.StartsWith("u1")))
+                : new("@tags:{*RED}", item => Has(item, found => found.EndsWith("red"))),
             3 => new($"@price:[{Number(low)} ({Number(high)}]", item => item.Prices.Any(price => price >= low && price < high)),
             4 => new($"@price:[({Number(low)} +inf]", item => item.Prices.Any(price => price > low)),
-            5 => Random.Chance(0.5) ? new($"@price!={Number(low)}", item => item.Prices.Any(price => price != low)) : new($"@price<={Number(low)}", item => item.Prices.Any(price => price <= low)),
+            5 => Random.Chance(0.5)
+                ? new($"@price!={Number(low)}", item => item.Prices.Any(price => price != low))
+                : new($"@price<={Number(low)}", item => item.Prices.Any(price => price <= low)),
             6 => new($"@place:[{centre.Item1} {centre.Item2} 333 km]", item => item.Places.Any(place => Kilometers(place, centre) <= 333)),
             7 => Random.Chance(0.5) ? new("ismissing(@tags)", item => item.Tags.Length == 0) : new("ismissing(@price)", item => item.Prices.Length == 0),
             _ => OfWords(),
@@ -130,7 +148,8 @@ internal sealed class Items(ulong seed, bool isJson)
     private Condition OfWords()
     {
         (string field, Func<Item, string[][]> texts) = Pick<(string, Func<Item, string[][]>)>(
-            [("", item => [item.Title, item.Body]), ("@title:", item => [item.Title]), ("@body:", item => [item.Body]), ("@title|body:", item => [item.Title, item.Body])]);
+            [("", item => [item.Title, item.Body]), ("@title:", item => [item.Title]), ("@body:", item => [item.Body]),
+                ("@title|body:", item => [item.Title, item.Body])]);
         string word = Pick(Words), next = Pick(Words), part = word[..2];
         int slop = Random.Below(3);
         bool isInOrder = Random.Chance(0.5);
@@ -141,7 +160,9 @@ internal sealed class Items(ulong seed, bool isJson)
         }
         string[][] Parts(Item item, bool joins) => joins ? [[.. texts(item).SelectMany(words => words)]] : texts(item);
         Condition Pair(string text, bool joinsFields, Func<string[], int, int, bool> fits) => new(
-            field + text, item => Parts(item, joinsFields).Any(found => Enumerable.Range(0, found.Length * found.Length).Any(both => fits(found, both / found.Length, both % found.Length))));
+            field + text, item => Parts(item, joinsFields)
+                .Any(found => Enumerable.Range(0, found.Length * found.Length)
+                .Any(both => fits(found, both / found.Length, both % found.Length))));
         return Random.Below(9) switch
         {
             0 => Any($"{part}*", found => found.StartsWith(part, StringComparison.Ordinal)),
@@ -153,7 +174,8 @@ internal sealed class Items(ulong seed, bool isJson)
             6 when !AreKin(word, next) => Pair(
                 $"({word} {next})=>{{$slop: {slop}; $inorder: {isInOrder}}}",
                 true,
-                (found, first, second) => Math.Abs(second - first) <= slop + 1 && (second > first || !isInOrder) && AreKin(found[first], word) && AreKin(found[second], next)),
+                (found, first, second) => Math.Abs(second - first) <= slop + 1 && (second > first || !isInOrder)
+                    && AreKin(found[first], word) && AreKin(found[second], next)),
             _ => Any(word.ToUpperInvariant(), found => AreKin(found, word)),
         };
     }

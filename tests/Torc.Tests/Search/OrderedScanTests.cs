@@ -59,7 +59,8 @@ public sealed class OrderedScanTests : IDocumentSource
                 .Where(row => scan.Filters.All(filter => filter.Accepts(Cell.At(row[filter.Column]))));
             Sorted(first, scan).ShouldBe(Sorted(all, scan).Take((int)scan.Limit), $"seed {seed}, round {round}");
 
-            // Removing the winners leaves the stalest bounds behind.
+            // Removing the top rows is the worst case for the index, because it makes the value bounds of their blocks
+            // stale.
             foreach (int key in first.Select(KeyOf).Append(random.Below(Documents)))
             {
                 Remove(key);
@@ -136,7 +137,9 @@ public sealed class OrderedScanTests : IDocumentSource
     private static byte[] CellOf(string? stored, Reading reading) => stored is null ? default(Cell).Encode()
         : StoredValues.Read(Encoding.UTF8.GetBytes(stored), new RowColumn(Origin.Field, reading)).Encode();
 
-    /// <summary>Shows only the columns of the order, because any of several rows that tie may be chosen.</summary>
+    /// <summary>
+    /// Sorts the rows and formats only their ORDER BY columns, because a scan may return any of several rows that tie.
+    /// </summary>
     private static string[] Sorted(IEnumerable<byte[][]> rows, RowScan scan)
     {
         var byValue = Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.At(one), Cell.At(other)));

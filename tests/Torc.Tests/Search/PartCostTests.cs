@@ -6,7 +6,10 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search;
 
-/// <summary>What a part costs, in bytes and steps.</summary>
+/// <summary>
+/// Checks the memory use, allocations and query steps of an <see cref="IndexPart"/>, which is one shard's part of a
+/// search index.
+/// </summary>
 public sealed class PartCostTests
 {
     private const int Keys = 30_000;
@@ -18,12 +21,16 @@ public sealed class PartCostTests
     {
         IndexPart part = _index.Parts[0];
         for (int key = 0; key < Keys; key++)
-            part.Put(0, Encoding.UTF8.GetBytes($"session:{key}"), new DocumentVersion((ulong)key, 0), 0, SplitIndex.Pairs("user", $"u{key % (Keys / 10)}", "amount", key));
+            part.Put(
+                0, Encoding.UTF8.GetBytes($"session:{key}"), new DocumentVersion((ulong)key, 0), 0,
+                SplitIndex.Pairs("user", $"u{key % (Keys / 10)}", "amount", key));
         (part.Bytes / Keys).ShouldBeLessThan(130);
 
         PartRun Start(string query)
         {
-            SearchQuery.TryParse(part.Definition, SplitIndex.Command("FT.SEARCH", "i", query, "NOCONTENT"), _index.Limits, out IndexQuery? question, out _).ShouldBeTrue();
+            SearchQuery.TryParse(
+                part.Definition, SplitIndex.Command("FT.SEARCH", "i", query, "NOCONTENT"), _index.Limits,
+                out IndexQuery? question, out _).ShouldBeTrue();
             return question.Start(part, _index.Scope(_ => true));
         }
         PartRun byTag = Start("@user:{u7} @amount:[0 inf]");
@@ -72,7 +79,9 @@ public sealed class PartCostTests
         Allocations.Least(() =>
         {
             for (int end = writes + 500; writes < end; writes++)
-                Assert.True(part.Put(0, [(byte)(writes % 20)], default, 0, isJson ? Document.OfJson(documents[writes % 3]) : Document.OfPairs(documents[writes % 3])));
+                Assert.True(part.Put(
+                    0, [(byte)(writes % 20)], default, 0,
+                    isJson ? Document.OfJson(documents[writes % 3]) : Document.OfPairs(documents[writes % 3])));
         }).ShouldBe(0);
     }
 }

@@ -10,7 +10,8 @@ using Torc.Tests.Architecture;
 namespace Torc.Tests.Search;
 
 /// <summary>
-/// Golden conversations: <c>&gt;</c> is a command in RESP2, <c>3&gt;</c> one in RESP3, and <c>&lt;</c> its reply. TORC_REWRITE_GOLDEN=1 writes the replies anew.
+/// Compares the replies of search commands with golden files. In those files, <c>&gt;</c> starts a RESP2 command,
+/// <c>3&gt;</c> a RESP3 command, and <c>&lt;</c> a reply. Set TORC_REWRITE_GOLDEN=1 to regenerate the replies.
 /// </summary>
 public sealed class ReplyTests
 {
@@ -31,8 +32,13 @@ public sealed class ReplyTests
         foreach (string line in File.ReadLines(path).Where(line => !line.StartsWith('<')))
         {
             conversation.Append(line).Append('\n');
-            if (line.Split("> ", 2) is ["" or "3", string command] && Answer(SplitIndex.Line(command), line[0] == '3' ? RespProtocol.Resp3 : RespProtocol.Resp2) is { } reply)
-                conversation.Append("< ").Append(Regex.Replace(reply, "(?<=(_mb|_avg)\", )(\"[^\"]*\"|\\(double\\) [^,]*)", "…").Replace("\n", "\n< ")).Append('\n');
+            if (line.Split("> ", 2) is ["" or "3", string command]
+                && Answer(SplitIndex.Line(command), line[0] == '3' ? RespProtocol.Resp3 : RespProtocol.Resp2)
+                is { } reply)
+                conversation.Append("< ")
+                    .Append(Regex.Replace(reply, "(?<=(_mb|_avg)\", )(\"[^\"]*\"|\\(double\\) [^,]*)", "…")
+                    .Replace("\n", "\n< "))
+                    .Append('\n');
         }
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             File.WriteAllText(path, conversation.ToString());
@@ -42,8 +48,12 @@ public sealed class ReplyTests
     [Fact]
     public void The_bytes_of_a_definition_are_frozen()
     {
-        new SplitIndex("FT.CREATE i SCHEMA t TEXT").Definition.TryUpdateSynonyms(SplitIndex.Line("FT.SYNUPDATE i g A"), out IndexDefinition? definition, out _).ShouldBeTrue();
-        Encoding.Latin1.GetString(definition.Encode()).ShouldBe("\u0001\u0004\0\0\0\u0001\0\0\0i\u0006\0\0\0SCHEMA\u0001\0\0\0t\u0004\0\0\0TEXT\u0001\0\0\0\u0001\0\0\0a\u0001\0\0\0g");
+        new SplitIndex("FT.CREATE i SCHEMA t TEXT").Definition
+            .TryUpdateSynonyms(SplitIndex.Line("FT.SYNUPDATE i g A"), out IndexDefinition? definition, out _)
+            .ShouldBeTrue();
+        Encoding.Latin1.GetString(definition.Encode()).ShouldBe(
+            "\u0001\u0004\0\0\0\u0001\0\0\0i\u0006\0\0\0SCHEMA\u0001\0\0\0t\u0004\0\0\0TEXT"
+            + "\u0001\0\0\0\u0001\0\0\0a\u0001\0\0\0g");
     }
 
     [Fact]
@@ -54,8 +64,10 @@ public sealed class ReplyTests
         for (int key = 0; key < texts.Length; key++)
             index.Hash($"k{key}", "t", texts[key]);
 
-        // Each document is in two parts, and counts in both.
-        double Score(double frequency, double length) => Math.Log(1 + (10 - 4 + 0.5) / (4 + 0.5)) * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * length / 2.4));
+        // Each document is replicated on two shards, so it counts twice in the statistics.
+        double Score(double frequency, double length) =>
+            Math.Log(1 + (10 - 4 + 0.5) / (4 + 0.5)) * frequency * 2.2
+            / (frequency + 1.2 * (0.25 + 0.75 * length / 2.4));
         RespValue reply = index.Ask(SplitIndex.Line("FT.SEARCH i fox WITHSCORES"), RespProtocol.Resp3);
         reply["results"]!.Items.Select(hit => hit["score"]!.Double).ToArray().ShouldBe([Score(2, 3), Score(1, 5)], 1e-9);
     }
@@ -68,12 +80,18 @@ public sealed class ReplyTests
         var stemmer = new Stemmer();
         foreach (Language language in Enum.GetValues<Language>())
         {
-            string[] words = ["ընկերներ", "книгами", "marcaíocht", "الكتاب", "άνθρωπος", "किताबें", "bukunya", .. Enumerable.Range(0, 300).Select(_ => string.Concat(Enumerable.Range(0, 2 + random.Below(8)).Select(_ => Alphabet[random.Below(Alphabet.Length)])))];
-            words.Count(word => stemmer.Stem(Encoding.UTF8.GetBytes(word), language).Length < Encoding.UTF8.GetByteCount(word)).ShouldBeGreaterThan(0, language.ToString());
+            string[] words = ["ընկերներ", "книгами", "marcaíocht", "الكتاب", "άνθρωπος", "किताबें", "bukunya",
+                .. Enumerable.Range(0, 300).Select(_ => string.Concat(
+                Enumerable.Range(0, 2 + random.Below(8)).Select(_ => Alphabet[random.Below(Alphabet.Length)])))];
+            words.Count(word =>
+                stemmer.Stem(Encoding.UTF8.GetBytes(word), language).Length < Encoding.UTF8.GetByteCount(word))
+                .ShouldBeGreaterThan(0, language.ToString());
         }
     }
 
-    /// <summary>Null for a change that succeeds.</summary>
+    /// <summary>
+    /// Runs a command and returns its reply as text, or null for a successful write or schema change.
+    /// </summary>
     private string? Answer(CommandBuffer command, RespProtocol protocol)
     {
         object[] words = [.. Enumerable.Range(0, command.Count).Select(index => command[index].ToArray())];
@@ -89,7 +107,9 @@ public sealed class ReplyTests
                 IndexDefinition.TryParse(command, out _, out error);
                 return $"(error) {error}";
             case "FT.ALTER" or "FT.SYNUPDATE":
-                if (Word(0) == "FT.ALTER" ? !_index!.Definition.TryAlter(command, out next, out error) : !_index!.Definition.TryUpdateSynonyms(command, out next, out error))
+                if (Word(0) == "FT.ALTER"
+                    ? !_index!.Definition.TryAlter(command, out next, out error)
+                    : !_index!.Definition.TryUpdateSynonyms(command, out next, out error))
                     return $"(error) {error}";
                 _index.Redefine(next);
                 return null;

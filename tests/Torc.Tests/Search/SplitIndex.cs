@@ -10,7 +10,10 @@ using Torc.Search.Running;
 
 namespace Torc.Tests.Search;
 
-/// <summary>An index over three parts with its rows, without a cluster. Each partition is in two parts, and asked of one.</summary>
+/// <summary>
+/// A search index and its documents, split over three parts as if on three shards, but without a cluster. Each
+/// partition is replicated in two parts, and a query reads it from one of them.
+/// </summary>
 internal sealed class SplitIndex : IDocumentSource
 {
     public const int Partitions = 12;
@@ -113,7 +116,7 @@ internal sealed class SplitIndex : IDocumentSource
 
     public RespValue Search(params object[] words) => Ask(Command(["FT.SEARCH", "i", .. words]));
 
-    /// <summary>The keys of a search, in their order.</summary>
+    /// <summary>Runs a search and returns the matching keys in result order.</summary>
     public string[] Keys(params object[] words)
     {
         RespValue reply = Search([.. words, "NOCONTENT"]);
@@ -141,7 +144,10 @@ internal sealed class SplitIndex : IDocumentSource
             merged.WriteReply(to, protocol);
     });
 
-    /// <summary>The partials go through their encoding, as between nodes.</summary>
+    /// <summary>
+    /// Runs the query on every part and merges the partial results. Each result is encoded and decoded first, as if it
+    /// were sent between nodes.
+    /// </summary>
     public Partial? Gather(IndexQuery question, out string? error)
     {
         Partial merged = question.NewPartial();
@@ -171,7 +177,7 @@ internal sealed class SplitIndex : IDocumentSource
         for (int steps = 0; run.Step(this, StepWork) is StepOutcome.More or StepOutcome.Waiting; steps++)
         {
             if (steps > 1_000_000)
-                Assert.Fail("The run does not get on");
+                Assert.Fail("The query is not making progress");
             BetweenSteps?.Invoke();
         }
         return run;
@@ -198,7 +204,9 @@ internal sealed class SplitIndex : IDocumentSource
         for (int copy = 0; copy < 2 && isIndexed; copy++)
         {
             Document document = Definition.IsJson ? Document.OfJson(bytes) : Document.OfPairs(bytes);
-            isIndexed = Parts[(partition + copy) % Parts.Length].Put(partition, Encoding.UTF8.GetBytes(key), new DocumentVersion(version, 0), expiresAtMs, document) || copy == 0;
+            isIndexed = Parts[(partition + copy) % Parts.Length].Put(
+                partition, Encoding.UTF8.GetBytes(key), new DocumentVersion(version, 0), expiresAtMs, document)
+                || copy == 0;
         }
         return isIndexed;
     }

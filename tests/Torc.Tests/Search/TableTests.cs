@@ -19,9 +19,14 @@ public sealed class TableTests
             bool grows = step / 10_000 % 2 == 0;
             if (random.Chance(grows ? 0.9 : 0.05) && twins[set].Add(number))
                 sets.Add(set, number);
-            else if (!grows && twins[set].Count > 0 && twins[set].GetViewBetween(Math.Min(number, twins[set].Max), int.MaxValue).Min is int member && twins[set].Remove(member))
+            else if (!grows && twins[set].Count > 0
+                && twins[set].GetViewBetween(Math.Min(number, twins[set].Max), int.MaxValue).Min is int member
+                && twins[set].Remove(member))
                 sets.Remove(set, member);
-            int from = random.Below(bounds[set]), next = twins[set].Count == 0 || twins[set].Max < from ? Paging.End : twins[set].GetViewBetween(from, int.MaxValue).Min;
+            int from = random.Below(bounds[set]),
+                next = twins[set].Count == 0 || twins[set].Max < from
+                ? Paging.End
+                : twins[set].GetViewBetween(from, int.MaxValue).Min;
             Assert.Equal((twins[set].Count, next), (sets.Count(set), sets.Next(set, from)));
         }
         for (int set = 0; set < twins.Length; set++)

@@ -36,7 +36,8 @@ public sealed class VectorTests
             index.Keys("@g:[0 4]=>[KNN 7 @v $v]", "PARAMS", 2, "v", Bytes(target, type), "SORTBY", "g", "DESC", "LIMIT", 0, 1).Select(key => _twin[key].Group)
                 .ShouldBe([nearest[..7].Max(found => _twin[found.Key].Group)]);
             double radius = Math.Max(0, (nearest[20].Distance + nearest[21].Distance) / 2);
-            index.Keys("@g:[0 4] @v:[VECTOR_RANGE $r $v]=>{$YIELD_DISTANCE_AS: d}", "PARAMS", 4, "v", Bytes(target, type), "r", radius, "SORTBY", "d", "LIMIT", 0, 300)
+            index.Keys("@g:[0 4] @v:[VECTOR_RANGE $r $v]=>{$YIELD_DISTANCE_AS: d}",
+                "PARAMS", 4, "v", Bytes(target, type), "r", radius, "SORTBY", "d", "LIMIT", 0, 300)
                 .ShouldBe(nearest.Where(found => found.Distance <= radius).Select(found => found.Key));
         }
     }
@@ -48,11 +49,11 @@ public sealed class VectorTests
         var index = new SplitIndex($"FT.CREATE i SCHEMA g NUMERIC v VECTOR HNSW 10 TYPE FLOAT32 DIM {Dimensions} DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 32");
         for (int key = 0; key < Keys; key++)
             Put(index, key, "FLOAT32");
-        Recall(index, "*", 10).ShouldBe(1, "what is not linked yet is compared");
+        Recall(index, "*", 10).ShouldBe(1, "vectors that are not in the graph yet are searched by brute force");
         index.Settle();
         Recall(index, "*", 10).ShouldBeGreaterThan(0.93);
         Recall(index, "@g:[0 7]", 8).ShouldBeGreaterThan(0.93);
-        Recall(index, "@g:[0 0]", 1).ShouldBe(1, "few matches are compared");
+        Recall(index, "@g:[0 0]", 1).ShouldBe(1, "a selective filter is searched by brute force");
         for (int change = 1; change <= Keys; change++)
         {
             int key = _random.Below(Keys);
@@ -88,7 +89,9 @@ public sealed class VectorTests
     }
 
     private static byte[] Bytes(double[] vector, string type) =>
-        (type == "FLOAT64" ? MemoryMarshal.AsBytes(vector.AsSpan()) : MemoryMarshal.AsBytes(Array.ConvertAll(vector, element => (float)element).AsSpan())).ToArray();
+        (type == "FLOAT64"
+            ? MemoryMarshal.AsBytes(vector.AsSpan())
+            : MemoryMarshal.AsBytes(Array.ConvertAll(vector, element => (float)element).AsSpan())).ToArray();
 
     private static double Distance(double[] x, double[] y, string metric)
     {
@@ -107,8 +110,11 @@ public sealed class VectorTests
     }
 
     private (string Key, double Distance)[] Nearest(double[] target, string metric, int groups) =>
-        [.. _twin.Where(pair => pair.Value.Group < groups).Select(pair => (pair.Key, Distance: Distance(target, pair.Value.Vector, metric))).OrderBy(found => found.Distance)];
+        [.. _twin.Where(pair => pair.Value.Group < groups)
+            .Select(pair => (pair.Key, Distance: Distance(target, pair.Value.Vector, metric)))
+            .OrderBy(found => found.Distance)];
 
     private double Recall(SplitIndex index, string filter, int groups) => Enumerable.Range(0, 20).Select(_ => Vector()).Average(target =>
-        index.Keys($"{filter}=>[KNN 10 @v $v]", "PARAMS", 2, "v", Bytes(target, "FLOAT32")).Intersect(Nearest(target, "L2", groups)[..10].Select(found => found.Key)).Count() / 10.0);
+        index.Keys($"{filter}=>[KNN 10 @v $v]", "PARAMS", 2, "v", Bytes(target, "FLOAT32"))
+            .Intersect(Nearest(target, "L2", groups)[..10].Select(found => found.Key)).Count() / 10.0);
 }

@@ -5,12 +5,15 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Tests.Server;
 
-/// <summary>A server on loopback that gives one answer for each question, for one connection after the other, and then is gone.</summary>
+/// <summary>
+/// A fake server on loopback that sends one scripted reply for each request. It serves its connections one at a time,
+/// and stops listening after the last.
+/// </summary>
 internal sealed class ScriptedServer
 {
     private readonly List<string> _heard = [];
 
-    /// <param name="connections">Of each connection the answers; an empty one ends it.</param>
+    /// <param name="connections">The replies for each connection. An empty reply closes the connection.</param>
     public ScriptedServer(params string[][] connections)
     {
         var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -28,7 +31,9 @@ internal sealed class ScriptedServer
 
     public Task Served { get; }
 
-    /// <summary>What it was sent, complete once it <see cref="Served"/>.</summary>
+    /// <summary>
+    /// The requests that the server received. The list is complete when <see cref="Served"/> has completed.
+    /// </summary>
     public IReadOnlyList<string> Heard => _heard;
 
     private async Task Serve(TcpListener door, string[] answers)

@@ -1,6 +1,6 @@
 namespace Torc.Tests.Server;
 
-/// <summary>A directory of its own for one test, gone afterwards.</summary>
+/// <summary>A temporary directory for one test, which is deleted on disposal.</summary>
 internal sealed class TemporaryDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("torc-test-").FullName;

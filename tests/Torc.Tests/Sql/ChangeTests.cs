@@ -13,7 +13,8 @@ public sealed class ChangeTests : IDisposable
     public ChangeTests()
     {
         (_sql, _other) = (new LoopSql(_cluster), new LoopSql(_cluster, node: 1));
-        _sql.Run("CREATE TABLE t (id serial PRIMARY KEY, name varchar(3) NOT NULL, n int DEFAULT 5); INSERT INTO t (name) VALUES ('a'), ('b')").ShouldBe("INSERT 0 2", _sql.Error?.Message);
+        _sql.Run("CREATE TABLE t (id serial PRIMARY KEY, name varchar(3) NOT NULL, n int DEFAULT 5); "
+            + "INSERT INTO t (name) VALUES ('a'), ('b')").ShouldBe("INSERT 0 2", _sql.Error?.Message);
     }
 
     private LoopNode Redis => _cluster[2];
@@ -52,11 +53,16 @@ public sealed class ChangeTests : IDisposable
     public void A_conflict_of_keys_is_passed_over_or_becomes_an_update()
     {
         _sql.Run("INSERT INTO t VALUES (1, 'x', 1), (3, 'c', DEFAULT), (3, 'd', 0) ON CONFLICT DO NOTHING").ShouldBe("INSERT 0 1");
-        _sql.Run("INSERT INTO t AS old VALUES (1, 'x', 1), (2, 'y', 0), (4, 'z', 4) ON CONFLICT (id) DO UPDATE SET n = old.n + excluded.n WHERE excluded.n > 0").ShouldBe("INSERT 0 2");
-        _sql.Run("UPDATE t SET n = t.n * v.by FROM (VALUES ('z', 10)) v(name, by) WHERE v.name = t.name; SELECT * FROM t ORDER BY id").ShouldBe("1|a|6;2|b|5;3|c|5;4|z|40");
+        _sql.Run("INSERT INTO t AS old VALUES (1, 'x', 1), (2, 'y', 0), (4, 'z', 4) "
+            + "ON CONFLICT (id) DO UPDATE SET n = old.n + excluded.n WHERE excluded.n > 0").ShouldBe("INSERT 0 2");
+        _sql.Run("UPDATE t SET n = t.n * v.by FROM (VALUES ('z', 10)) v(name, by) WHERE v.name = t.name; "
+            + "SELECT * FROM t ORDER BY id").ShouldBe("1|a|6;2|b|5;3|c|5;4|z|40");
     }
 
-    /// <summary>Another client adds to a row before the keys are watched, or between that and the unit.</summary>
+    /// <summary>
+    /// UPDATE is implemented with WATCH and MULTI/EXEC. Another client increments a row just before the WATCH or just
+    /// before the EXEC.
+    /// </summary>
     [Theory]
     [InlineData("WATCH", 2)]
     [InlineData("EXEC", 2)]

@@ -2,22 +2,32 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;
 
-/// <summary>Where SQLite by itself would answer otherwise than PostgreSQL, and what a mistake is told.</summary>
+/// <summary>
+/// Tests expressions for which SQLite, the underlying engine, would differ from PostgreSQL, and the errors for invalid
+/// statements.
+/// </summary>
 public sealed class ExpressionTests : IDisposable
 {
     private readonly LoopSql _sql = new(new IndexedCluster(1, partitions: 4));
 
     [Theory]
     [InlineData("7 / 2, -7 / 2, 7 / 2.0, 7 % 3, 2 ^ 10, 1 + 2 * 3", "3|-3|3.5000000000000000|1|1024|7")]
-    [InlineData("0.1 + 0.2 = 0.3, 0.1::float8 + 0.2::float8, 1.50 * 2, round(2.5), round(2.5::float8), round(1.005, 2), 1e15::float8", "t|0.30000000000000004|3.00|3|2|1.01|1e+15")]
+    [InlineData("0.1 + 0.2 = 0.3, 0.1::float8 + 0.2::float8, 1.50 * 2, round(2.5), round(2.5::float8), "
+        + "round(1.005, 2), 1e15::float8", "t|0.30000000000000004|3.00|3|2|1.01|1e+15")]
     [InlineData("'a' LIKE 'A', 'a' ILIKE 'A', 'a%' LIKE 'a\\%', 'a_b' LIKE 'a#_b' ESCAPE '#', 'abc' ~ '^a.c$', 'abc' !~* 'B'", "f|t|t|t|t|f")]
-    [InlineData("length('a😀'), substr('a😀b', 2, 1), 'n' || 1, concat('a', NULL, true), position('b' IN 'abc'), trim(both 'x' FROM 'xax'), lpad('7', 3, '0')", "2|😀|n1|at|2|a|007")]
+    [InlineData("length('a😀'), substr('a😀b', 2, 1), 'n' || 1, concat('a', NULL, true), position('b' IN 'abc'), "
+        + "trim(both 'x' FROM 'xax'), lpad('7', 3, '0')", "2|😀|n1|at|2|a|007")]
     [InlineData("E'a\\tb''', $$it's$$, $q$ $$ $q$, 'a--b' /* c /* d */ */", "a\tb'|it's| $$ |a--b")]
-    [InlineData("date '2026-01-31' + interval '1 month', date '2026-03-01' - date '2026-02-01', timestamptz '2026-01-01 12:00+02', extract(dow FROM date '2026-12-26')", "2026-02-28 00:00:00|28|2026-01-01 10:00:00+00|6")]
-    [InlineData("date_trunc('week', timestamp '2026-12-26 10:00'), interval '90 minutes', to_char(date '2026-02-03', 'FMDD Mon YYYY')", "2026-12-21 00:00:00|01:30:00|3 Feb 2026")]
-    [InlineData("'{\"b\":1,\"a\":[1,{\"c\":\"x\"}]}'::jsonb, '{\"a\":[1,2]}'::jsonb -> 'a' ->> -1, '{\"a\":{\"b\":2}}'::jsonb @> '{\"a\":{}}'", "{\"a\": [1, {\"c\": \"x\"}], \"b\": 1}|2|t")]
+    [InlineData("date '2026-01-31' + interval '1 month', date '2026-03-01' - date '2026-02-01', "
+        + "timestamptz '2026-01-01 12:00+02', extract(dow FROM date '2026-12-26')",
+        "2026-02-28 00:00:00|28|2026-01-01 10:00:00+00|6")]
+    [InlineData("date_trunc('week', timestamp '2026-12-26 10:00'), interval '90 minutes', "
+        + "to_char(date '2026-02-03', 'FMDD Mon YYYY')", "2026-12-21 00:00:00|01:30:00|3 Feb 2026")]
+    [InlineData("'{\"b\":1,\"a\":[1,{\"c\":\"x\"}]}'::jsonb, '{\"a\":[1,2]}'::jsonb -> 'a' ->> -1, "
+        + "'{\"a\":{\"b\":2}}'::jsonb @> '{\"a\":{}}'", "{\"a\": [1, {\"c\": \"x\"}], \"b\": 1}|2|t")]
     [InlineData("2 = ANY('{1,2}'), 3 > ALL(ARRAY[1, NULL]), ARRAY['a b', NULL], (ARRAY[4, 5])[2], 1 NOT IN (2, NULL)", "t|∅|{\"a b\",NULL}|5|∅")]
-    [InlineData("greatest(1, NULL, 3), coalesce(NULL, 2.50), nullif(1, 1), CASE 2 WHEN 1 THEN 'a' ELSE 'b' END, NULL IS DISTINCT FROM 1, 2 BETWEEN 1 AND 3", "3|2.50|∅|b|t|t")]
+    [InlineData("greatest(1, NULL, 3), coalesce(NULL, 2.50), nullif(1, 1), CASE 2 WHEN 1 THEN 'a' ELSE 'b' END, "
+        + "NULL IS DISTINCT FROM 1, 2 BETWEEN 1 AND 3", "3|2.50|∅|b|t|t")]
     [InlineData("x FROM (VALUES (2), (NULL), (1)) t(x) ORDER BY x", "1;2;∅")]
     [InlineData("DISTINCT ON (x % 2) x FROM generate_series(1, 5) x ORDER BY x % 2, x DESC", "4;5")]
     [InlineData("x FROM unnest(ARRAY[1, 1, 2]) x EXCEPT ALL SELECT 1 ORDER BY 1", "1;2")]
@@ -58,7 +68,8 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("CREATE TABLE t (a int UNIQUE)", "0A000", 23)]
     [InlineData("CREATE TABLE t (a int DEFAULT (SELECT 1))", "0A000", 31)]
     [InlineData("COPY t FROM '/etc/passwd'", "0A000", 13)]
-    public void A_mistake_has_its_code_and_position(string text, string code, int position) => (_sql.Run(text), _sql.Error!.PositionIn(text)).ShouldBe((code, position));
+    public void A_mistake_has_its_code_and_position(string text, string code, int position) =>
+        (_sql.Run(text), _sql.Error!.PositionIn(text)).ShouldBe((code, position));
 
     [Theory]
     [InlineData("(", "1", ")")]
@@ -73,10 +84,13 @@ public sealed class ExpressionTests : IDisposable
 
     [Fact]
     public void So_is_a_chain_of_tables_without_end() =>
-        _sql.Run($"WITH t0 AS (SELECT 1 x){string.Concat(Enumerable.Range(0, 8_000).Select(static n => $", t{n + 1} AS (SELECT x FROM t{n})"))} TABLE t8000").ShouldBe("54001");
+        _sql.Run($"WITH t0 AS (SELECT 1 x){string.Concat(Enumerable.Range(0, 8_000).Select(static n => $", t{n + 1} AS (SELECT x FROM t{n})"))} TABLE t8000")
+            .ShouldBe("54001");
 
     [Fact]
-    public void A_long_list_of_conditions_is_no_nesting() => _sql.Run("SELECT " + string.Join(" OR ", Enumerable.Range(0, 3_000).Select(static n => $"{n} = 2999"))).ShouldBe("t");
+    public void A_long_list_of_conditions_is_no_nesting() =>
+        _sql.Run("SELECT " + string.Join(" OR ", Enumerable.Range(0, 3_000).Select(static n => $"{n} = 2999")))
+        .ShouldBe("t");
 
     [Theory]
     [InlineData("SELECT $1 + 1, $2 || 'a', $3 > now()", "int4 text timestamptz")]

@@ -11,7 +11,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Sql;
 
-/// <summary>A session of SQL on the client of one node of a cluster in this process. Time passes only while it waits, and by a microsecond with each look at the clock.</summary>
+/// <summary>
+/// A SQL session on one node of an in-process test cluster. The virtual clock advances only while the session waits,
+/// and by one microsecond each time it is read.
+/// </summary>
 internal sealed class LoopSql : ISqlHost, IDisposable
 {
     private readonly IndexedCluster _cluster;
@@ -39,15 +42,18 @@ internal sealed class LoopSql : ISqlHost, IDisposable
 
     public bool IsCancelled { get; set; }
 
-    /// <summary>Sees each pipeline before it is sent.</summary>
+    /// <summary>Called with each pipeline of Redis commands before it is sent.</summary>
     public Action<string>? BeforeCall { get; set; }
 
-    /// <summary>Of all replies.</summary>
+    /// <summary>The total size of all replies from the node.</summary>
     public long BytesReceived { get; private set; }
 
     public int Calls { get; private set; }
 
-    /// <summary>Of the last statement: its rows as "1|a;2|b" with ∅ for a null, or else its tag; or the code of the first error.</summary>
+    /// <summary>
+    /// Runs statements, and returns the last statement's rows as "1|a;2|b" with ∅ for NULL, or its command tag if it
+    /// has no result set. If a statement fails, returns its SQLSTATE.
+    /// </summary>
     public string Run(string text, params string?[] parameters)
     {
         try
@@ -56,7 +62,8 @@ internal sealed class LoopSql : ISqlHost, IDisposable
             foreach (Statement statement in StatementParser.Parse(text))
             {
                 Prepared prepared = Session.Prepare(statement, []);
-                using Result result = Session.Execute(prepared, [.. parameters.Zip(prepared.Parameters, static (value, type) => value is null ? null : TextForm.Parse(value, type))]);
+                using Result result = Session.Execute(prepared, [.. parameters.Zip(
+                    prepared.Parameters, static (value, type) => value is null ? null : TextForm.Parse(value, type))]);
                 List<string> rows = [];
                 while (result.Read() is { } row)
                     rows.Add(string.Join('|', row.Zip(result.Columns!, static (value, column) => value is null ? "∅" : TextForm.Format(value, column.Type))));

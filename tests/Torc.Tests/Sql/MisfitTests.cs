@@ -3,7 +3,7 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;
 
-/// <summary>Stored values that do not fit the declared or guessed type of their column.</summary>
+/// <summary>Tests misfits: stored values that do not fit the declared or inferred type of their SQL column.</summary>
 public sealed class MisfitTests : IDisposable
 {
     private readonly IndexedCluster _cluster = new(3, partitions: 4);

@@ -31,7 +31,9 @@ public sealed class RegexSyntaxTests : IDisposable
     public void PostgreSQL_syntax_has_its_meaning(string text, string pattern, string marked) =>
         _sql.ShouldAnswer(marked, MarkMatches, text, pattern);
 
-    /// <summary>PostgreSQL refuses these forms, but the release 5bbd9a3a gave them the meaning of .NET.</summary>
+    /// <summary>
+    /// PostgreSQL refuses these forms, but an earlier Torc release (5bbd9a3a) accepted them with their .NET meaning.
+    /// </summary>
     [Theory]
     [InlineData("a\na", @"a\z", "a\n<a>")]
     [InlineData("aÉ1😀", @"\p{Lu}|[\p{Nd}]", "a<É><1>😀")]

@@ -10,7 +10,8 @@ public sealed class SeriesTableTests : IDisposable
     public SeriesTableTests()
     {
         _sql = new LoopSql(_cluster);
-        Redis("TS.CREATE temp:1 LABELS room hall", "TS.CREATE temp:2 LABELS room cellar value odd", "TS.CREATE temp:10", "TS.MADD temp:1 1000 20.5 temp:1 61000 21.5 temp:2 1000 8 temp:10 2000 1");
+        Redis("TS.CREATE temp:1 LABELS room hall", "TS.CREATE temp:2 LABELS room cellar value odd", "TS.CREATE temp:10",
+            "TS.MADD temp:1 1000 20.5 temp:1 61000 21.5 temp:2 1000 8 temp:10 2000 1");
     }
 
     public void Dispose() => _sql.Dispose();
@@ -22,7 +23,8 @@ public sealed class SeriesTableTests : IDisposable
 
         _sql.Run("""SELECT * FROM "temp:1" """).ShouldBe("temp:1|1970-01-01 00:00:01+00|20.5|hall;temp:1|1970-01-01 00:01:01+00|21.5|hall");
         _sql.Run("SELECT room, value_label, avg(value), count(*) FROM temp GROUP BY 1, 2 ORDER BY 1").ShouldBe("cellar|odd|8|1;hall|∅|21|2;∅|∅|1|1");
-        _sql.Run("SELECT date_trunc('minute', time), sum(value) FROM temp WHERE room IS NOT NULL GROUP BY 1 ORDER BY 1").ShouldBe("1970-01-01 00:00:00+00|28.5;1970-01-01 00:01:00+00|21.5");
+        _sql.Run("SELECT date_trunc('minute', time), sum(value) FROM temp WHERE room IS NOT NULL GROUP BY 1 ORDER BY 1")
+            .ShouldBe("1970-01-01 00:00:00+00|28.5;1970-01-01 00:01:00+00|21.5");
         _sql.Run("SELECT owner, max(value) FROM temp JOIN device USING (key) GROUP BY 1 ORDER BY 1").ShouldBe("ada|21.5;bob|8");
         _sql.Run("SELECT count(*) FROM temp").ShouldBe("4");
         _sql.Run("DELETE FROM temp");

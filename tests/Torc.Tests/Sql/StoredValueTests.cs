@@ -4,7 +4,9 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;
 
-/// <summary>Values stay exact in storage, and in the filters, sums and orders that the shards compute.</summary>
+/// <summary>
+/// Values must stay exact in storage, and in the filters, sums and sorts that are pushed down to the shards.
+/// </summary>
 public sealed class StoredValueTests
 {
     [Theory]
@@ -72,7 +74,8 @@ public sealed class StoredValueTests
         using var sql = new LoopSql(cluster);
         sql.Run("CREATE TABLE t (id int PRIMARY KEY, price numeric(8, 2))");
         cluster.Ask(0, "HSET t:0 price 44.995");
-        for (int id = 1; id <= 4_500; id++) // a shard sorts fewer rows without the ordered index
+        // With fewer rows, a shard would sort them instead of using the ordered index.
+        for (int id = 1; id <= 4_500; id++)
             cluster[0].Call("HSET", $"t:{id}", "price", $"{id / 100}.{id % 100:00}");
 
         sql.Run("SELECT id FROM t WHERE price = 45 ORDER BY id").ShouldBe("0;4500");

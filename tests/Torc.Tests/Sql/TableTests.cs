@@ -5,7 +5,9 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;
 
-/// <summary>What is a table, and what the shards do for a query.</summary>
+/// <summary>
+/// Tests how key prefixes and search indexes appear as SQL tables, and which work is pushed down to the shards.
+/// </summary>
 public sealed class TableTests : IDisposable
 {
     private const int Sales = 600;
@@ -32,7 +34,9 @@ public sealed class TableTests : IDisposable
     [Fact]
     public void An_index_is_a_table()
     {
-        Redis("FT.CREATE boats PREFIX 1 boat: SCHEMA about TEXT kind TAG price NUMERIC", "HSET boat:1 about light kind Sail price 9007199254740993", "HSET boat:2 kind sail,row price 2.5", "HSET boat:3 kind sail");
+        Redis("FT.CREATE boats PREFIX 1 boat: SCHEMA about TEXT kind TAG price NUMERIC",
+            "HSET boat:1 about light kind Sail price 9007199254740993", "HSET boat:2 kind sail,row price 2.5",
+            "HSET boat:3 kind sail");
         Redis("FT.CREATE tagged ON JSON PREFIX 1 t: SCHEMA $.tags[*] AS tag TAG", """JSON.SET t:1 $ {"tags":["a","b"]}""", """JSON.SET t:2 $ {"tags":["a"]}""");
 
         _sql.Run("SELECT * FROM boats ORDER BY key").ShouldBe("1|light|Sail|9007199254740993;2|∅|sail,row|2.5;3|∅|sail|∅");
@@ -49,16 +53,20 @@ public sealed class TableTests : IDisposable
     [InlineData("string")]
     public void Each_type_comes_back_as_it_was_written(string kind)
     {
-        _sql.Run($"CREATE TABLE t (a text, id bigint PRIMARY KEY, \"b c\" numeric(8, 2), d float8, e bool, f timestamptz, g date NOINDEX, h jsonb, i int[], j uuid, k interval) WITH (type = '{kind}')").ShouldBe("CREATE TABLE");
+        _sql.Run($"CREATE TABLE t (a text, id bigint PRIMARY KEY, \"b c\" numeric(8, 2), d float8, e bool, "
+            + $"f timestamptz, g date NOINDEX, h jsonb, i int[], j uuid, k interval) WITH (type = '{kind}')")
+            .ShouldBe("CREATE TABLE");
         _sql.Run("""INSERT INTO t VALUES ('', -7, 1.005, 0.1, true, '2026-12-26 01:02:03.000004', '1969-01-31', '{"x":[1]}', '{1,NULL}', 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', '1 day 2 s'); INSERT INTO t (id) VALUES (8)""").ShouldBe("INSERT 0 1");
         const string Row = "|-7|1.01|0.1|t|2026-12-26 01:02:03.000004+00|1969-01-31|{\"x\": [1]}|{1,NULL}|a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11|1 day 00:00:02";
 
         _sql.Run("SELECT * FROM t WHERE id = -7").ShouldBe(Row);
         _sql.Run("SELECT * FROM t ORDER BY id").ShouldBe(Row + ";∅|8|∅|∅|∅|∅|∅|∅|∅|∅|∅");
-        _sql.Run("SELECT a, \"b c\", d, e, f FROM t WHERE a = '' AND f = '2026-12-26 01:02:03.000004' AND d = 0.1 AND e").ShouldBe("|1.01|0.1|t|2026-12-26 01:02:03.000004+00");
+        _sql.Run("SELECT a, \"b c\", d, e, f FROM t "
+            + "WHERE a = '' AND f = '2026-12-26 01:02:03.000004' AND d = 0.1 AND e")
+            .ShouldBe("|1.01|0.1|t|2026-12-26 01:02:03.000004+00");
     }
 
-    /// <summary>A union hides the table from all that is handed to the shards.</summary>
+    /// <summary>The reference result wraps the table in a UNION, which prevents any pushdown to the shards.</summary>
     [Theory]
     [InlineData("SELECT count(*), count(price), sum(price), avg(price), min(shop), max(price) FROM {0}")]
     [InlineData("SELECT count(*), sum(price), max(shop) FROM {0} WHERE price > 1000")]
@@ -81,7 +89,8 @@ public sealed class TableTests : IDisposable
         plain.ShouldNotBe(_sql.Error?.Code, _sql.Error?.Message);
         _sql.Run(string.Format(query, "sales")).ShouldBe(plain);
 
-        _sql.Run("BEGIN; UPDATE sales SET price = 49, shop = 's1' WHERE id % 50 = 0; DELETE FROM sales WHERE id % 50 = 1; INSERT INTO sales VALUES (0, 's2', 99)").ShouldBe("INSERT 0 1");
+        _sql.Run("BEGIN; UPDATE sales SET price = 49, shop = 's1' WHERE id % 50 = 0; "
+            + "DELETE FROM sales WHERE id % 50 = 1; INSERT INTO sales VALUES (0, 's2', 99)").ShouldBe("INSERT 0 1");
         string pending = _sql.Run(string.Format(query, "sales"));
         _sql.Run("COMMIT").ShouldBe("COMMIT");
         _sql.Run(string.Format(query, "sales")).ShouldBe(pending);
@@ -90,7 +99,9 @@ public sealed class TableTests : IDisposable
     [Theory]
     [InlineData("SELECT * FROM sales WHERE id = 7", "sales: by key (rows read: 1)")]
     [InlineData("SELECT * FROM sales s WHERE shop = 's1'", "sales s: index sales on shop (rows read: 86);  Filter: shop = ?")]
-    [InlineData("SELECT shop, avg(price) FROM \"sales:\" GROUP BY 1", "sales:: all keys of the prefix sales: (rows read: 600);  Aggregated where the rows are: sum(price), count(price) by shop")]
+    [InlineData("SELECT shop, avg(price) FROM \"sales:\" GROUP BY 1",
+        "sales:: all keys of the prefix sales: (rows read: 600);  "
+        + "Aggregated where the rows are: sum(price), count(price) by shop")]
     [InlineData("SELECT * FROM sales ORDER BY price DESC LIMIT 10", "sales: all rows of index sales (rows read: 600);  First 10 of each shard by price DESC")]
     [InlineData("DELETE FROM sales WHERE price = 3", "sales: index sales on price")]
     public void Explain_says_what_served(string query, string plan)
@@ -127,7 +138,8 @@ public sealed class TableTests : IDisposable
         (long bytes, int calls) = (_sql.BytesReceived, _sql.Calls);
         _sql.Run("SELECT sum(price) FROM sales").ShouldBe($"{Enumerable.Range(1, Sales).Where(static n => n % 11 != 0).Sum(static n => n * 37 % 100)}");
         (_sql.BytesReceived - bytes).ShouldBeLessThan(2_000);
-        _sql.Run("SELECT count(DISTINCT sales.id) FROM sales JOIN shops ON shops.id = shop").ShouldBe($"{Enumerable.Range(1, Sales).Count(static n => n % 7 is > 0 and < 6)}");
+        _sql.Run("SELECT count(DISTINCT sales.id) FROM sales JOIN shops ON shops.id = shop")
+            .ShouldBe($"{Enumerable.Range(1, Sales).Count(static n => n % 7 is > 0 and < 6)}");
         (_sql.Calls - calls).ShouldBeLessThan(20);
     }
 
@@ -231,7 +243,9 @@ public sealed class TableTests : IDisposable
         {
             byte[] changed = [.. scan];
             changed[n / 4] = n % 4 < 2 ? (byte)0xff : (byte)(changed[n / 4] + 1);
-            byte[][] words = [.. new[] { "TORC.ROWS", n % 2 == 0 ? "INDEX" : "PREFIX", n % 2 == 0 ? "i" : "k", "", "0", "16", "1000" }.Select(System.Text.Encoding.UTF8.GetBytes)];
+            byte[][] words =
+                [.. new[] { "TORC.ROWS", n % 2 == 0 ? "INDEX" : "PREFIX", n % 2 == 0 ? "i" : "k", "", "0", "16", "1000" }
+                .Select(System.Text.Encoding.UTF8.GetBytes)];
             words[3] = changed;
             return $"{(char)_cluster[1].CallForBytes(words)[0]}";
         })];

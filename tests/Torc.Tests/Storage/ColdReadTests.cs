@@ -3,14 +3,18 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>A read from disk by a thread that must not wait for one, and what it leaves to another.</summary>
+/// <summary>
+/// Tests cold reads, which fetch records that are only on disk. The caller first tries a nonblocking read from the page
+/// cache, and falls back to a blocking read, which the server runs on another thread.
+/// </summary>
 public sealed class ColdReadTests : IDisposable
 {
     private const int Keys = 400;
     private CrashableDisk _disk = new();
     private StoreHarness _harness;
 
-    public ColdReadTests() => _harness = new StoreHarness(_disk, StoreHarness.Small(16 << 10) with { ResidentBytesMax = 4 * (16 << 10), CompactionLiveRatioMax = 0 });
+    public ColdReadTests() => _harness = new StoreHarness(
+        _disk, StoreHarness.Small(16 << 10) with { ResidentBytesMax = 4 * (16 << 10), CompactionLiveRatioMax = 0 });
 
     public void Dispose() => _harness.Dispose();
 

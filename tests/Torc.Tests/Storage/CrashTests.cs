@@ -4,7 +4,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>Power loss at every point: before each change that a script makes to the disk, many or all disks that may be left.</summary>
+/// <summary>
+/// Simulates a power loss before every disk operation of a workload, and checks recovery from many or all of the disk
+/// images that could result.
+/// </summary>
 public class CrashTests
 {
     [Theory]

@@ -6,8 +6,8 @@ using Torc.Storage.Disk;
 namespace Torc.Tests.Storage;
 
 /// <summary>
-/// Flipped bits and unreadable sectors: never a value that was not written, and a record that is missing, or older than the last
-/// one, only when the report or the read itself says that there is damage.
+/// Injects flipped bits and unreadable sectors. A read must never return a value that was not written. It may miss a
+/// record or return an older version only if the recovery report or the read itself signals corruption.
 /// </summary>
 public class DamageTests
 {
@@ -78,7 +78,8 @@ public class DamageTests
         StorageOptions options = Fill();
         var random = new SeededRandom(5);
         string segment = _disk.List().First(file => file.Name.StartsWith("segment", StringComparison.Ordinal)).Name;
-        _disk.FlipBits(segment, 64 + 32 + 20, 1, 1, random); // In the first record's row or key: the hint still lists it.
+        // Corrupt the first record's key or value. The hint file, the segment's index of keys, still lists the record.
+        _disk.FlipBits(segment, 64 + 32 + 20, 1, 1, random);
         using var harness = new StoreHarness(_disk, options);
         Name[] unreadable = _history.Keys.Where(name => harness.Find(name, out _) == FindOutcome.Damaged).ToArray();
         unreadable.Length.ShouldBe(1);
@@ -128,7 +129,9 @@ public class DamageTests
         _disk.FlipBits("segment-0000000000000001.torc", 200, 1, 1, new SeededRandom(1));
         harness.Reopen();
         harness.Report.Damages.Count.ShouldBe(isReported ? 1 : 0);
-        harness.Report.LogProvedComplete.ShouldBe(!isReported); // Without the mark nobody can know: replicas and anti-entropy are for that.
+        // Without the marker, corruption looks like a torn write. Only anti-entropy with other replicas can detect that
+        // loss.
+        harness.Report.LogProvedComplete.ShouldBe(!isReported);
         harness.Dispose();
     }
 
@@ -192,7 +195,9 @@ public class DamageTests
 
     private static CrashableDisk Copy(CrashableDisk disk) => disk.CrashClone(new SeededRandom(1), new CrashOptions { Mode = CrashMode.KeepAll });
 
-    /// <summary>Some rows that were changed often, and are in the log as a put and edits.</summary>
+    /// <summary>
+    /// Updates a few rows many times, so that the log stores each as a full record followed by edit records (deltas).
+    /// </summary>
     private StorageOptions FillWithEdits()
     {
         StorageOptions options = StoreHarness.Small() with { EditedRowBytesMin = 64 };
@@ -211,7 +216,10 @@ public class DamageTests
         return options;
     }
 
-    /// <summary>Several sealed segments with hints, and one more; all of it durable and named by a clean stop.</summary>
+    /// <summary>
+    /// Writes several sealed segments with hint files and one more segment, and shuts down cleanly so that all data is
+    /// known to be durable.
+    /// </summary>
     private StorageOptions Fill()
     {
         StorageOptions options = StoreHarness.Small() with { CompactionLiveRatioMax = 0.1, ReservedSegments = 1 };

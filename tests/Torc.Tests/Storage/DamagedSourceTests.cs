@@ -5,7 +5,10 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>Damage that is found while the segment is being compacted: what cannot be copied must not be removed.</summary>
+/// <summary>
+/// Tests corruption in a segment that is being compacted. Compaction must not delete a segment whose records it could
+/// not copy.
+/// </summary>
 public class DamagedSourceTests
 {
     private const string FirstSegment = "segment-0000000000000001.torc";
@@ -20,19 +23,26 @@ public class DamagedSourceTests
         {
             for (int key = 0; key < KeysOfFirstSegment; key++)
                 writer.Put(NameOf(key), RowOf(key, round: 1));
-            // All but the first and the last two are written again, so that the first segment is mostly dead.
+            // Overwrite all keys except the first and the last two, so that the first segment is mostly garbage.
             for (int round = 2; round < 5; round++)
             {
                 for (int key = 1; key < KeysOfFirstSegment - 2; key++)
                     writer.Put(NameOf(key), RowOf(key, round));
             }
-            writer.Settle(); // seals, and writes the hints that the next start believes without reading values
+            // This seals the segments and writes their hint files, which the next start trusts without reading the
+            // values.
+            writer.Settle();
             writer.CloseClean();
         }
         FlipBitsOfRow(disk, KeysOfFirstSegment - 1);
 
         // Slow compaction leaves time for loading segments into memory between its steps.
-        using var harness = new StoreHarness(disk, options with { CompactionLiveRatioMax = 0.5, MaintenanceStepBytes = 256, CompactionBytesPerSecondMax = 128 });
+        using var harness = new StoreHarness(disk, options with
+        {
+            CompactionLiveRatioMax = 0.5,
+            MaintenanceStepBytes = 256,
+            CompactionBytesPerSecondMax = 128
+        });
         harness.Report.Damages.ShouldBeEmpty();
         for (int round = 0; round < 300; round++)
         {
@@ -47,7 +57,10 @@ public class DamagedSourceTests
         harness.Find(NameOf(KeysOfFirstSegment - 1), out _).ShouldBe(FindOutcome.Damaged);
     }
 
-    /// <summary>Those of older segments are needed as long as the damaged one is there, however often they are copied.</summary>
+    /// <summary>
+    /// A delete ("forget") record must be kept while an older segment may contain its key. A corrupt segment is not
+    /// removed, so compacting such records repeatedly would free nothing.
+    /// </summary>
     [Fact]
     public void Forgets_that_a_damaged_segment_holds_back_do_not_keep_compaction_busy()
     {

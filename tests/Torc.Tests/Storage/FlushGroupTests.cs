@@ -6,7 +6,10 @@ using Torc.Tests.Server.Hosting;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>What is written, what is durable, and groups that write beside groups that sync.</summary>
+/// <summary>
+/// Tests the log's written and durable offsets. A flush group is one batch of log I/O that writes, syncs or does both,
+/// and a write may run concurrently with a sync.
+/// </summary>
 public class FlushGroupTests
 {
     private const int SyncAfterMs = 1_000;
@@ -57,7 +60,7 @@ public class FlushGroupTests
         harness.Advance(SyncAfterMs);
         End(store, Begun(store.BeginSync(harness.Now)));
         store.DurableOffset.ShouldBe(store.AppendedOffset);
-        HasAfterPowerLoss(harness, late).ShouldBeTrue("the segment is synced again for what was written to it meanwhile");
+        HasAfterPowerLoss(harness, late).ShouldBeTrue("the next sync must cover the data written during the first");
     }
 
     [Fact]
@@ -222,7 +225,7 @@ public class FlushGroupTests
         return recovered.Get(name) != null;
     }
 
-    /// <summary>Puts, writes, syncs and maintenance that begin and end in any order.</summary>
+    /// <summary>Randomly interleaves puts, maintenance, and the starts and ends of log writes and syncs.</summary>
     private sealed class RandomRun
     {
         private readonly SeededRandom _random;
@@ -301,7 +304,9 @@ public class FlushGroupTests
             }
         }
 
-        /// <summary>Half of the groups do their work when they begin, the others when they end.</summary>
+        /// <summary>
+        /// Performs the group's I/O immediately half of the time. Otherwise <see cref="Finish"/> performs it.
+        /// </summary>
         private FlushGroup? Started(FlushGroup? group)
         {
             if (_random.Chance(0.5))

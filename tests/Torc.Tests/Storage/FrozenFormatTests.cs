@@ -4,7 +4,10 @@ using Torc.Storage.Segments;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>What is on disk stays readable: these numbers and bytes never change without a new format number.</summary>
+/// <summary>
+/// Freezes the on-disk formats so that existing data stays readable. Changing these constants or bytes requires a new
+/// format number.
+/// </summary>
 public class FrozenFormatTests
 {
     [Fact]
@@ -58,7 +61,7 @@ public class FrozenFormatTests
         read.ShouldBe(new SegmentHeader(3, 1 << 26, 7, 2, Durability.EverySecond, 0x0102030405060708, 0x1122334455667788, SegmentHeader.WithoutEdits));
         byte[] bytes = new byte[SegmentHeader.Bytes];
         read.Write(bytes);
-        Convert.ToHexString(bytes).ShouldBe(Golden.SegmentHeaderOfFormat1, "what a version before may still have to read");
+        Convert.ToHexString(bytes).ShouldBe(Golden.SegmentHeaderOfFormat1, "older versions must be able to read it");
     }
 
     [Fact]
@@ -104,8 +107,12 @@ public class FrozenFormatTests
     private static class Golden
     {
         public const string Record = "1E158B44050000000300000102090302191817161514131211100F0E0D0C0B0A6B657976616C7565";
-        public const string SegmentHeaderOfFormat1 = "544F52435345474D01000000B2C657F9030000000000000000000004070000000200000000000000020000000000000008070605040302018877665544332211";
-        public const string SegmentHeader = "544F52435345474D02000000BDAD0810030000000000000000000004070000000200000000000000020000000000000008070605040302018877665544332211";
+        public const string SegmentHeaderOfFormat1 =
+            "544F52435345474D01000000B2C657F903000000000000000000000407000000"
+            + "0200000000000000020000000000000008070605040302018877665544332211";
+        public const string SegmentHeader =
+            "544F52435345474D02000000BDAD081003000000000000000000000407000000"
+            + "0200000000000000020000000000000008070605040302018877665544332211";
         public const string Reached = "544F524352434844010000009CFD15D788776655443322110807060504030201";
         public const string Hint =
             "544F524348494E54010000007B71BC8F03000000000000008877665544332211700000000100000003000000000000000000000000000000ED902FA900000000"

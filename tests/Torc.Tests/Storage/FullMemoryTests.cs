@@ -4,7 +4,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>A store without files whose memory is full: it refuses what does not fit, and loses nothing.</summary>
+/// <summary>
+/// Tests a memory-only store at its memory limit. It must refuse writes that do not fit, and lose no data.
+/// </summary>
 public sealed class FullMemoryTests
 {
     private const int SegmentBytes = 4096;
@@ -17,7 +19,7 @@ public sealed class FullMemoryTests
         { SegmentBytes, 0 },
         { SegmentBytes, 3 },
         { SegmentBytes, 1_500 },
-        { 4 * BudgetBytes, 100 }, // one segment could hold everything
+        { 4 * BudgetBytes, 100 }, // A single segment is larger than the whole budget.
     };
 
     [Theory]
@@ -52,10 +54,12 @@ public sealed class FullMemoryTests
         {
             foreach (Name name in (Name[])[.. _taken.Keys])
             {
-                // Deletes are rows too, and shorter than what they replace.
+                // A delete writes a tombstone, which is shorter than the row that it replaces.
                 bool isDelete = random.Below(4) == 0;
                 int length = Math.Min(_taken[name].Bytes.Length, isDelete ? 2 : 101 - random.Below(20 * round));
-                Put(harness, name, new Row(isDelete ? RecordFlags.Tombstone : RecordFlags.None, (UInt128)round, new string('a', length))).ShouldBe(PutOutcome.Done);
+                Put(harness, name, new Row(
+                    isDelete ? RecordFlags.Tombstone : RecordFlags.None, (UInt128)round, new string('a', length)))
+                    .ShouldBe(PutOutcome.Done);
             }
             Compare(harness);
         }
@@ -64,7 +68,9 @@ public sealed class FullMemoryTests
         Compare(harness);
     }
 
-    /// <summary>Refused here too, a key that some copies have and others lack could not be read at a quorum.</summary>
+    /// <summary>
+    /// If a full replica refused such a write, the replicas could not converge and quorum reads of the key would fail.
+    /// </summary>
     [Fact]
     public void What_other_copies_have_already_still_finds_room()
     {
@@ -76,7 +82,9 @@ public sealed class FullMemoryTests
         harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], isElsewhere: true).ShouldBe(PutOutcome.Done);
     }
 
-    /// <summary>Tombstones are collected only after the node has stored a garbage floor.</summary>
+    /// <summary>
+    /// Tombstones are collected only after the node has stored its GC watermark, so that record must always fit.
+    /// </summary>
     [Fact]
     public void A_record_of_the_node_itself_fits_when_tombstones_have_used_up_the_reserve()
     {
@@ -98,7 +106,7 @@ public sealed class FullMemoryTests
         Compare(harness);
     }
 
-    /// <summary>Whatever is done in whatever order, what was taken is there.</summary>
+    /// <summary>Every accepted write must be readable, in any order of operations.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -142,7 +150,7 @@ public sealed class FullMemoryTests
     private static StoreHarness Open(int segmentBytes) =>
         new(new CrashableDisk(), StoreHarness.Small(segmentBytes) with { Mode = StorageMode.Memory, ResidentBytesMax = BudgetBytes });
 
-    /// <summary>Puts keys until one is refused; gives how many were taken.</summary>
+    /// <summary>Inserts keys until a write is refused, and returns the number of keys inserted.</summary>
     private int Fill(StoreHarness harness, string prefix, string row)
     {
         for (int count = 0; count < PutsMax; count++)
@@ -150,10 +158,10 @@ public sealed class FullMemoryTests
             if (Put(harness, new Name(0, 0, $"{prefix}{count}"), new Row(RecordFlags.None, 1, row)) == PutOutcome.MemoryFull)
                 return count;
         }
-        throw new InvalidOperationException("It is never full.");
+        throw new InvalidOperationException("The store never became full.");
     }
 
-    /// <summary>Waits as a write does: while maintenance may make room.</summary>
+    /// <summary>Retries a stalled put while maintenance frees memory, as a real write does.</summary>
     private PutOutcome Put(StoreHarness harness, Name name, Row row)
     {
         PutOutcome outcome;

@@ -4,7 +4,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>Keys that are written again and again: in memory into their places, in a log with compaction behind.</summary>
+/// <summary>
+/// Tests repeated overwrites, which happen in place in memory mode, and by appending and compacting in log mode.
+/// </summary>
 public class OverwriteTests
 {
     private const int Keys = 300;
@@ -60,7 +62,7 @@ public class OverwriteTests
         appended.ShouldBeLessThan(put * 3 / 2);
         long removed = harness.Store.Statistics.CompactedSegmentsTotal;
         removed.ShouldBeGreaterThan(500);
-        disk.Calls.Deletes.ShouldBeLessThan(removed / 4, "the file of a removed segment becomes the next one's");
+        disk.Calls.Deletes.ShouldBeLessThan(removed / 4, "the files of compacted segments must be recycled");
         harness.Settle();
         harness.Reopen();
         harness.Store.Counts(0, 0).Records.ShouldBe(keys);
@@ -69,7 +71,7 @@ public class OverwriteTests
     [Fact]
     public void While_writes_go_on_segments_that_mostly_live_get_hints_first()
     {
-        const int dying = 20; // of the some 30 records of a segment
+        const int dying = 20; // A segment holds about 30 records.
         var disk = new CrashableDisk();
         using var harness = new StoreHarness(disk, StoreHarness.Small());
         Write(harness, 1, 1, new string('v', 80));
@@ -81,7 +83,7 @@ public class OverwriteTests
         hinted.Length.ShouldBeGreaterThan(5);
         hinted.ShouldNotContain(first);
         GoOn(seconds: 50);
-        Files("hint").ShouldContain(first, "nobody copied it: the next start would read it");
+        Files("hint").ShouldContain(first, "a segment that was not compacted eventually needs a hint file");
 
         void GoOn(int seconds)
         {
@@ -109,7 +111,7 @@ public class OverwriteTests
         harness.Advance(1_100);
         harness.Maintain();
         harness.Advance(1_000);
-        harness.Maintain().ShouldBe(0, "it may be wanted soon");
+        harness.Maintain().ShouldBe(0, "recently freed memory is kept for reuse");
         int steps = 0;
         for (int second = 0; second < 90; second++)
         {
@@ -123,7 +125,9 @@ public class OverwriteTests
 
     private static Name Key(int index) => new(0, 0, $"key{index:D4}");
 
-    /// <summary>Writes all keys so many times, versions from <paramref name="version"/> on.</summary>
+    /// <summary>
+    /// Writes every key <paramref name="times"/> times, with versions that start at <paramref name="version"/>.
+    /// </summary>
     private static void Write(StoreHarness harness, int times, int version, string row)
     {
         for (int time = 0; time < times; time++)

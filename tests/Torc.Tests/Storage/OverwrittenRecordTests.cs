@@ -3,7 +3,10 @@ using Torc.Storage.Records;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>In a store without files a record is overwritten in its place while compaction walks past.</summary>
+/// <summary>
+/// In a memory-only store, a record can be overwritten in place while compaction iterates over its segment on another
+/// thread.
+/// </summary>
 public sealed class OverwrittenRecordTests
 {
     [Fact]
@@ -24,7 +27,8 @@ public sealed class OverwrittenRecordTests
         while (!Volatile.Read(ref isDone) || walked == 0)
         {
             int bytes = RecordCodec.PlaceBytes(place);
-            (bytes == placeBytes || bytes <= placeBytes - RecordCodec.HeaderBytes).ShouldBeTrue($"{bytes} bytes lead neither to the next record nor to one that fills the rest");
+            (bytes == placeBytes || bytes <= placeBytes - RecordCodec.HeaderBytes)
+                .ShouldBeTrue($"a length of {bytes} leads neither to the next record nor to a padding record");
             walked++;
         }
         await writer;

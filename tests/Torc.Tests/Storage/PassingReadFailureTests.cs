@@ -4,8 +4,9 @@ using Torc.Storage;
 namespace Torc.Tests.Storage;
 
 /// <summary>
-/// A record cannot be read while its key is written again, and can be read later: it never comes back, whoever meets it first. Two entries of one key
-/// would show it in scans for ever, and a copy of it at the tail would win after a restart.
+/// A key is overwritten while its old record is temporarily unreadable. The old record must not reappear when it
+/// becomes readable, whichever operation finds it first. Otherwise scans would return the key twice, and compaction
+/// could copy the old record to the end of the log, where it would win after a restart.
 /// </summary>
 public class PassingReadFailureTests
 {
@@ -59,7 +60,7 @@ public class PassingReadFailureTests
             harness.Settle();
         }
         harness.Store.Statistics.CompactedSegmentsTotal.ShouldBeGreaterThan(compacted);
-        _disk.List().ShouldNotContain(static file => file.Name == FirstSegment, "all that lives in it was copied");
+        _disk.List().ShouldNotContain(static file => file.Name == FirstSegment, "the segment must be compacted");
         harness.Get(Key).ShouldBe(New);
         harness.CloseClean();
         harness.Open();
@@ -77,7 +78,7 @@ public class PassingReadFailureTests
         long reads = harness.Store.Statistics.ColdReadsTotal;
         harness.Get(Key).ShouldBe(New);
         harness.Scan(0, 0, 1000, out _)[Key].ShouldBe(New);
-        harness.Store.Statistics.ColdReadsTotal.ShouldBe(reads, "all is in memory");
+        harness.Store.Statistics.ColdReadsTotal.ShouldBe(reads, "all segments are in memory");
         harness.Store.Counts(0, 0).Records.ShouldBe(Others + 1);
     }
 
@@ -104,7 +105,7 @@ public class PassingReadFailureTests
 
     private static StorageOptions Options() => StoreHarness.Small() with { ResidentBytesMax = 4 * 4096, CompactionLiveRatioMax = 0.5, ReservedSegments = 0 };
 
-    /// <summary>The old record is on disk only.</summary>
+    /// <summary>Opens a store in which the old record is only on disk.</summary>
     private StoreHarness Cold()
     {
         FillAndClose();
@@ -138,7 +139,7 @@ public class PassingReadFailureTests
         _disk.HealReads();
     }
 
-    /// <summary>Writes until what was in memory is not.</summary>
+    /// <summary>Writes other keys until the earlier records are evicted from memory.</summary>
     private static void PushOut(StoreHarness harness)
     {
         for (int other = 0; other < 2 * Others; other++)

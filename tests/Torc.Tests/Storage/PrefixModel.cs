@@ -1,7 +1,8 @@
 namespace Torc.Tests.Storage;
 
 /// <summary>
-/// What a log may hold after a crash: the state after some prefix of the operations, with every durable one in it.
+/// Models the states that a log may recover to after a crash: the result of any prefix of the operations that includes
+/// all durable operations.
 /// </summary>
 internal sealed class PrefixModel
 {

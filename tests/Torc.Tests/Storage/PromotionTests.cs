@@ -4,12 +4,15 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>What is read stays in memory, or comes back to it, while the data is several times the budget.</summary>
+/// <summary>
+/// Tests promotion, which copies frequently read records to the in-memory end of the log when the data is several times
+/// larger than the memory budget.
+/// </summary>
 public sealed class PromotionTests : IDisposable
 {
     private const int SegmentBytes = 64 << 10;
     private const int ResidentSegments = 8;
-    private const int Keys = 8_000; // of about 160 bytes each: some twenty segments
+    private const int Keys = 8_000; // At about 160 bytes per key, this fills about twenty segments.
 
     private readonly StoreHarness _harness = new(new CrashableDisk(), StoreHarness.Small(SegmentBytes) with
     {
@@ -80,7 +83,7 @@ public sealed class PromotionTests : IDisposable
         const int Reads = 60_000, Warm = 30_000;
         for (int read = 0; read < Reads; read++)
         {
-            // The square of a square: half of the reads go to a sixteenth of the keys.
+            // The fourth power sends half of the reads to a sixteenth of the keys.
             double skewed = Math.Pow(random.Unit(), 4);
             bool isCold = ReadsFromDisk("key" + (int)(skewed * Keys));
             if (read >= Warm && isCold)

@@ -6,24 +6,27 @@ using Torc.Tests.Server.Hosting;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>A log that ends before the offset that it was durable up to has lost something, whoever took it; one that a loss of power cut has not.</summary>
+/// <summary>
+/// Tests reached.torc, the file that records the log's highest durable offset. Recovery must report data loss if the
+/// log ends before that offset, but not if a power loss only dropped unsynced writes.
+/// </summary>
 public class ReachedFileTests
 {
     private const int SegmentBytes = 16 << 10;
     private const int HeaderBytes = 64;
 
     private readonly CrashableDisk _disk = new();
-    private readonly List<int> _ends = []; // of records in the first segment
+    private readonly List<int> _ends = []; // The end offsets of the records in the first segment.
 
     public enum Harm
     {
-        /// <summary>The file ends between two records, so that nothing in it looks wrong.</summary>
+        /// <summary>The file is truncated between two records, so the remaining content looks valid.</summary>
         CutBetweenRecords,
         CutInARecord,
         ZeroedFromARecordOn,
         ZeroedInARecord,
 
-        /// <summary>All but the header.</summary>
+        /// <summary>Everything after the segment header is zeroed.</summary>
         Emptied,
         ABitOfTheLastRecord,
     }
@@ -42,7 +45,7 @@ public class ReachedFileTests
         return cases;
     }
 
-    /// <summary>Behind the segment that is harmed lies one that was made ahead and is empty.</summary>
+    /// <summary>The corrupted segment is followed by an empty preallocated segment.</summary>
     [Theory]
     [MemberData(nameof(Ends))]
     public void The_end_of_the_newest_segment_is_missed(Durability durability, bool stopsCleanly, Harm harm)
@@ -56,7 +59,7 @@ public class ReachedFileTests
         harness.Report.LogProvedComplete.ShouldBeFalse();
         if (durability == Durability.OperatingSystem && !stopsCleanly && harm != Harm.Emptied)
         {
-            harness.Report.Damages.ShouldBeEmpty("only the first group was synced; the copies do not count anyway");
+            harness.Report.Damages.ShouldBeEmpty("only the first flush was synced, and the log is not trusted anyway");
             harness.Dispose();
             return;
         }
@@ -79,7 +82,10 @@ public class ReachedFileTests
         harness.Dispose();
     }
 
-    /// <summary>Without the file nobody can tell, as in a directory of before there was one.</summary>
+    /// <summary>
+    /// Without a valid reached.torc, a truncation cannot be detected, as in a directory from a version that did not
+    /// write the file.
+    /// </summary>
     [Theory]
     [InlineData("missing", false)]
     [InlineData("torn", false)]
@@ -129,7 +135,9 @@ public class ReachedFileTests
         harness.Dispose();
     }
 
-    /// <summary>After a loss of power the file may name a segment that compaction has removed since.</summary>
+    /// <summary>
+    /// After a power loss, reached.torc may be stale and point into a segment that compaction has removed.
+    /// </summary>
     [Fact]
     public void A_segment_that_compaction_removed_is_not_missed()
     {
@@ -151,7 +159,7 @@ public class ReachedFileTests
         harness.Dispose();
     }
 
-    /// <summary>The ends of segments that were filled: the file names an offset far above.</summary>
+    /// <summary>Truncates an older, sealed segment, far below the offset in reached.torc.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -222,8 +230,9 @@ public class ReachedFileTests
             for (int life = 0; life < 4; life++)
             {
                 using var harness = new StoreHarness(disk, options);
-                harness.Report.Damages.ShouldBeEmpty($"seed {seed}, life {life}");
-                (harness.Report.LogProvedComplete || harness.Report.FreshlyMade).ShouldBeTrue($"seed {seed}, life {life}");
+                harness.Report.Damages.ShouldBeEmpty($"seed {seed}, boot {life}");
+                (harness.Report.LogProvedComplete || harness.Report.FreshlyMade)
+                    .ShouldBeTrue($"seed {seed}, boot {life}");
                 CrashableDisk? left = null;
                 crashAt = mutations + 20 + random.Below(200);
                 disk.BeforeMutation = running =>
@@ -233,7 +242,9 @@ public class ReachedFileTests
                 };
                 for (int step = 0; left == null; step++)
                 {
-                    harness.Put(new Name(0, (ushort)random.Below(2), "key" + random.Below(25)), new Row(RecordFlags.None, (UInt128)step, new string('y', random.Below(200))));
+                    harness.Put(
+                        new Name(0, (ushort)random.Below(2), "key" + random.Below(25)),
+                        new Row(RecordFlags.None, (UInt128)step, new string('y', random.Below(200))));
                     if (random.Chance(0.4))
                         harness.Flush();
                     if (random.Chance(0.3))
@@ -298,7 +309,9 @@ public class ReachedFileTests
         harness.Dispose();
     }
 
-    /// <summary>Forty records in the first segment, all of them durable, and an empty segment behind it.</summary>
+    /// <summary>
+    /// Writes and flushes forty records in the first segment, which is followed by an empty preallocated segment.
+    /// </summary>
     private StoreHarness Fill(Durability durability)
     {
         var harness = new StoreHarness(_disk, StoreHarness.Small(SegmentBytes) with { Durability = durability, CompactionLiveRatioMax = 0.5 });
@@ -411,7 +424,10 @@ public class ReachedFileTests
         }
     }
 
-    /// <summary>Everything finds space but the file that says how far the log came: first to be made, then to be written.</summary>
+    /// <summary>
+    /// A disk that is full only for reached.torc. Creating that file fails unless <see cref="MayCreate"/> is set, and
+    /// writing to the created file always fails.
+    /// </summary>
     private sealed class NoSpaceForReached(IDisk disk) : IDisk
     {
         public bool MayCreate { get; set; }

@@ -4,6 +4,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage;
 
+/// <summary>
+/// A lookup returns a <see cref="RecordPlace"/>, a location hint that lets the following put skip a second lookup. The
+/// store must detect a hint that is stale or belongs to another key.
+/// </summary>
 public class RecordPlaceTests
 {
     [Fact]
@@ -44,7 +48,8 @@ public class RecordPlaceTests
         harness.Get(new Name(0, 0, "key0"))!.Bytes.ShouldBe("new");
     }
 
-    // Few keys under the same names in two partitions and two keyspaces, so that a place that is believed wrongly does harm.
+    // A few key names are shared by two partitions and two keyspaces, so that trusting a wrong location corrupts the
+    // result.
     private static void PutWithOldPlaces(ulong seed)
     {
         var random = new SeededRandom(seed);
@@ -74,7 +79,9 @@ public class RecordPlaceTests
                     places.Add(place);
                     RecordPlace used = random.Below(2) == 0 ? place : places[random.Below(places.Count)];
                     var row = new Row(RecordFlags.None, (UInt128)step, new string('r', random.Below(200)));
-                    if (harness.Store.Put(new RecordKey(name.Keyspace, name.Partition, StoreHarness.Bytes(name.Key)), used, row.Flags, row.Version, StoreHarness.Bytes(row.Bytes)) == PutOutcome.Done)
+                    if (harness.Store.Put(
+                        new RecordKey(name.Keyspace, name.Partition, StoreHarness.Bytes(name.Key)), used,
+                        row.Flags, row.Version, StoreHarness.Bytes(row.Bytes)) == PutOutcome.Done)
                         twin[name] = row;
                     break;
             }

@@ -5,7 +5,10 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>What becomes of a segment with turned bits when others hold what is lost: what can be read of it is copied, and it goes as soon as nothing in it is needed.</summary>
+/// <summary>
+/// Tests salvaging a corrupt segment, which is allowed when other replicas have the lost data. The readable records are
+/// copied, and the segment is deleted once none of its records is needed.
+/// </summary>
 public class SalvageTests
 {
     private const int Keys = 40;
@@ -20,7 +23,7 @@ public class SalvageTests
         string segment = Turn(RowOf(Damaged).Bytes);
         using StoreHarness harness = Salvaged();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Damaged);
-        Files().ShouldContain(segment, "one record in it lives");
+        Files().ShouldContain(segment, "the unreadable record is still live");
         Files().ShouldNotContain(segment.Replace("segment", "hint"), "the next start has to see the damage");
 
         harness.Put(NameOf(Damaged), RowOf(Damaged));
@@ -100,7 +103,7 @@ public class SalvageTests
     {
         Fill();
         using var harness = new StoreHarness(_disk, Options);
-        _disk.FailNextReads(2); // the first segment that maintenance reads, and the retry of its first sector
+        _disk.FailNextReads(2); // Fail maintenance's first segment read, and the retry of that segment's first sector.
         harness.Maintain();
         harness.Store.Statistics.SegmentsDamaged.ShouldBe(1);
         harness.Store.MaySalvage = true;
@@ -109,7 +112,10 @@ public class SalvageTests
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Found);
     }
 
-    /// <summary>What was forgotten lies in an older segment, and would be back.</summary>
+    /// <summary>
+    /// The deleted key still has a record in an older segment, which would reappear if salvage dropped the delete
+    /// ("forget") record.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -131,7 +137,8 @@ public class SalvageTests
         harness.Find(NameOf(Forgotten), out _).ShouldBe(FindOutcome.NotFound);
         harness.Put(NameOf(Keys - 1), RowOf(Keys - 1));
         harness.Settle();
-        Files().Contains(segment).ShouldBe(isForgetDamaged, "a forget record that cannot be read is needed, and its segment tells the next start");
+        Files().Contains(segment)
+            .ShouldBe(isForgetDamaged, "a segment with an unreadable delete must stay, so that recovery reports it");
         harness.CloseClean();
         harness.Open();
         if (isForgetDamaged)
@@ -149,7 +156,7 @@ public class SalvageTests
         using var writer = new StoreHarness(_disk, Options);
         for (int key = 0; key < Keys; key++)
             writer.Put(NameOf(key), RowOf(key));
-        writer.Settle(); // with hint files, which the next start believes
+        writer.Settle(); // This writes hint files (key indexes), so the next start does not read the records.
         writer.CloseClean();
     }
 
@@ -175,7 +182,9 @@ public class SalvageTests
 
     private string[] Files() => [.. _disk.List().Select(static file => file.Name)];
 
-    /// <summary>Turns bits of the first or last record with that text; gives its segment.</summary>
+    /// <summary>
+    /// Flips a bit in the first or last record that contains the text, and returns the name of its segment.
+    /// </summary>
     private string Turn(string text, bool last = false)
     {
         (string Name, int At)[] places = [.. _disk.List()

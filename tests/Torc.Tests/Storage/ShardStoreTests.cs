@@ -34,7 +34,7 @@ public class ShardStoreTests
     [Theory]
     [InlineData(Durability.Always, 10, 10)]
     [InlineData(Durability.EverySecond, 2, 4)]
-    [InlineData(Durability.OperatingSystem, 1, 1)] // The first group of a run is synced whatever the durability.
+    [InlineData(Durability.OperatingSystem, 1, 1)] // The first flush after a start is always synced.
     public void Syncs_as_the_durability_says(Durability durability, long syncsMin, long syncsMax)
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small(1 << 20) with { Durability = durability });
@@ -123,7 +123,7 @@ public class ShardStoreTests
             harness.Get(new Name(0, 0, "key" + index))!.Bytes.Length.ShouldBe(100);
         for (int index = 0; index < count; index += 2)
         {
-            // A delete may have to wait for compaction, never for an operator.
+            // A delete may have to wait for compaction, but must succeed without an operator adding space.
             int attempts = 0;
             while (harness.TryPut(new Name(0, 0, "key" + index), new Row(RecordFlags.Tombstone, 2, "")) != PutOutcome.Done)
             {
@@ -176,7 +176,9 @@ public class ShardStoreTests
         harness.TryPut(new Name(0, 0, "b"), new Row(RecordFlags.None, 1, "1")).ShouldBe(PutOutcome.Done);
     }
 
-    /// <summary>A FLUSHDB drops whole partitions; others are served between the steps that give the memory back.</summary>
+    /// <summary>
+    /// FLUSHDB drops whole partitions. Their memory is freed in steps, so that other requests can run in between.
+    /// </summary>
     [Fact]
     public void In_memory_a_dropped_partition_is_let_go_in_steps()
     {

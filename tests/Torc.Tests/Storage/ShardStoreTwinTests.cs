@@ -6,8 +6,8 @@ using Torc.Tests.Storage.Large;
 namespace Torc.Tests.Storage;
 
 /// <summary>
-/// The store against a dictionary, with random operations. A crash may lose a suffix of what was not durable and nothing
-/// else: what is found afterwards must be the state after some prefix of the operations that contains every durable one.
+/// Compares the store with a dictionary under random operations and crashes. The recovered state must be the result of
+/// some prefix of the operations that includes all durable operations.
 /// </summary>
 public class ShardStoreTwinTests
 {
@@ -33,7 +33,7 @@ public class ShardStoreTwinTests
                 throw new InvalidOperationException($"seed {seed}, step {run.Step}: {error.Message}", error);
             }
         }
-        // A twin proves nothing about what it never did.
+        // Check that the random runs exercised each mechanism, because the comparison proves nothing otherwise.
         sum.CompactedSegmentsTotal.ShouldBeGreaterThan(50);
         sum.EvictedSegmentsTotal.ShouldBeGreaterThan(50);
         sum.PromotedRecordsTotal.ShouldBeGreaterThan(10);
@@ -166,12 +166,12 @@ public class ShardStoreTwinTests
             _model.Did(_harness.Store.AppendedOffset, model => PrefixModel.Drop(model, name.Keyspace, name.Partition));
         }
 
-        /// <summary>What the processes of this run did.</summary>
+        /// <summary>The store's statistics, summed over all restarts of this run.</summary>
         public StoreStatistics Sum { get; private set; }
 
         private void Count() => Sum = Add(Sum, _harness.Store.Statistics);
 
-        /// <summary>Moves what became durable into the durable model.</summary>
+        /// <summary>Marks the operations up to the store's durable offset as durable in the model.</summary>
         private void Settle() => _model.BecameDurable(_harness.Store.DurableOffset);
 
         private SortedDictionary<Name, Row> Current() => _model.Current();
@@ -210,11 +210,13 @@ public class ShardStoreTwinTests
             _model.Adopt(before);
         }
 
-        /// <summary>Finds which prefix of the operations the recovered state is.</summary>
+        /// <summary>
+        /// Checks that the recovered state matches a prefix of the operations, and resets the model to that state.
+        /// </summary>
         private void Adopt()
         {
             SortedDictionary<Name, Row> found = ReadAll();
-            _model.IsPossible(found).ShouldBeTrue("what was recovered is no prefix of what was done");
+            _model.IsPossible(found).ShouldBeTrue("the recovered state matches no prefix of the operations");
             _model.Adopt(found);
             CompareAll(found);
         }

@@ -4,17 +4,20 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Storage;
 
-/// <summary>A record as tests compare it.</summary>
+/// <summary>The content of a record, with value equality for assertions.</summary>
 internal sealed record Row(RecordFlags Flags, UInt128 Version, string Bytes);
 
-/// <summary>Names a record in tests.</summary>
+/// <summary>The full key of a record, in a form that tests can sort and store.</summary>
 internal readonly record struct Name(byte Keyspace, ushort Partition, string Key) : IComparable<Name>
 {
     public int CompareTo(Name other) =>
         (Keyspace, Partition).CompareTo((other.Keyspace, other.Partition)) is not 0 and var order ? order : string.CompareOrdinal(Key, other.Key);
 }
 
-/// <summary>Plays the host of a store: one thread that flushes, maintains and runs cold reads when asked.</summary>
+/// <summary>
+/// Drives a <see cref="ShardStore"/> from a single thread, in place of the server. Flushes, maintenance and disk reads
+/// run only when a test calls for them.
+/// </summary>
 internal sealed class StoreHarness : IDisposable
 {
     private const int RetriesMax = 2_000;
@@ -53,7 +56,10 @@ internal sealed class StoreHarness : IDisposable
         Report = report;
     }
 
-    /// <summary>Leaves the process without a word, and opens again on what the disk then is.</summary>
+    /// <summary>
+    /// Closes the store without a clean shutdown, as if the process were killed, and reopens it on the given disk or
+    /// the same disk.
+    /// </summary>
     public void Reopen(IDisk? disk = null)
     {
         Store.Dispose();
@@ -84,7 +90,7 @@ internal sealed class StoreHarness : IDisposable
         return true;
     }
 
-    /// <summary>Runs up to so many steps; gives how many there were.</summary>
+    /// <summary>Runs up to <paramref name="stepsMax"/> maintenance steps, and returns the number that ran.</summary>
     public int Maintain(int stepsMax = RetriesMax)
     {
         for (int step = 0; step < stepsMax; step++)
@@ -98,7 +104,10 @@ internal sealed class StoreHarness : IDisposable
         return stepsMax;
     }
 
-    /// <summary>Flushes and maintains until neither has anything to do, or, on a full disk, asks for space in vain again and again.</summary>
+    /// <summary>
+    /// Flushes and runs maintenance until no work remains, or until the only work is retrying an allocation on a full
+    /// disk.
+    /// </summary>
     public void Settle()
     {
         for (int round = 0; round < RetriesMax; round++)
@@ -110,7 +119,7 @@ internal sealed class StoreHarness : IDisposable
             if (!flushed && (steps == 0 || (steps == 1 && before.IsDiskFull && Store.Statistics == before)))
                 return;
         }
-        throw new InvalidOperationException("The store never comes to rest.");
+        throw new InvalidOperationException("The store never became idle.");
     }
 
     public FindOutcome Find(Name name, out Row? row) => Find(name, out row, out _);
@@ -158,7 +167,7 @@ internal sealed class StoreHarness : IDisposable
         return Store.Put(key, place, row.Flags, row.Version, Bytes(row.Bytes));
     }
 
-    /// <summary>Makes a row large, if it is one for that.</summary>
+    /// <summary>Converts a row to the large-row form, which is updated by deltas, if the row qualifies.</summary>
     public void Enlarge(Name name)
     {
         var key = new RecordKey(name.Keyspace, name.Partition, Bytes(name.Key));
@@ -176,7 +185,10 @@ internal sealed class StoreHarness : IDisposable
 
     public void Drop(byte keyspace, ushort partition) => Persist(() => Store.DropPartition(keyspace, partition));
 
-    /// <summary>Everything a partition holds, by scanning it in small ranges; checks the order and the ranges on the way.</summary>
+    /// <summary>
+    /// Returns all records of a partition. It scans in small hash ranges, and asserts that the records are in hash
+    /// order and within each range.
+    /// </summary>
     public SortedDictionary<Name, Row> Scan(byte keyspace, ushort partition, int budget, out bool sawDamage)
     {
         var visitor = new Collector(keyspace, partition);
@@ -208,7 +220,9 @@ internal sealed class StoreHarness : IDisposable
         throw new InvalidOperationException("A scan never ends.");
     }
 
-    /// <summary>Everything of the first keyspaces and partitions; nothing may be damaged.</summary>
+    /// <summary>
+    /// Returns all records of the given number of keyspaces and partitions, and asserts that none is corrupt.
+    /// </summary>
     public SortedDictionary<Name, Row> ScanAll(int keyspaces, int partitions, int budget)
     {
         var all = new SortedDictionary<Name, Row>();
@@ -250,7 +264,7 @@ internal sealed class StoreHarness : IDisposable
             Maintain(3);
             Advance(10);
         }
-        throw new InvalidOperationException("A put stalls for ever.");
+        throw new InvalidOperationException("A put stayed stalled after all retries.");
     }
 
     private sealed class Collector(byte keyspace, ushort partition) : IScanVisitor

@@ -3,7 +3,8 @@ using Torc.Storage.Disk;
 namespace Torc.Tests.Server.Hosting;
 
 /// <summary>
-/// A disk whose syncs fail, whose writes find no space, or whose writes wait, once told to. It remembers what was written to its files.
+/// Wraps a disk so that a test can make syncs fail, make writes report a full disk, or block writes. It also records
+/// all bytes that were written.
 /// </summary>
 internal sealed class FailingDisk(IDisk disk) : IDisk
 {
@@ -17,12 +18,12 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
 
     public void FailSyncs() => _failing = true;
 
-    /// <summary>Writes find no space from now on; what is made finds some.</summary>
+    /// <summary>Makes later writes report a full disk. Creating a file still succeeds.</summary>
     public void FillUp() => _isFull = true;
 
     public void MakeSpace() => _isFull = false;
 
-    /// <summary>Writes wait from now on; the task ends when the first does.</summary>
+    /// <summary>Blocks later writes. The returned task completes when the first write is blocked.</summary>
     public Task HoldWrites()
     {
         _mayWrite.Reset();
@@ -31,7 +32,7 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
 
     public void LetWritesGo() => _mayWrite.Set();
 
-    /// <summary>Whether a write with these bytes in it has come to its end.</summary>
+    /// <summary>Returns true if a completed write contained these bytes.</summary>
     public bool HasWritten(ReadOnlySpan<byte> bytes)
     {
         lock (_gate)
@@ -85,7 +86,7 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
         public void Sync()
         {
             if (owner._failing)
-                throw new DiskFailedException("sync failed, as told");
+                throw new DiskFailedException("injected sync failure");
             file.Sync();
         }
     }

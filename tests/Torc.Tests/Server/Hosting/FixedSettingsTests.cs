@@ -43,8 +43,10 @@ public sealed class FixedSettingsTests
             "partitions is 8, not 64 (option --partitions): it was fixed when the cluster was created",
             "rack is r1, not r9 (option --rack): it was stored when the node joined; to change it, restart with "
                 + "move-on-rack-change = on",
-            "read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value since it was created; change it with 'torc keyspace', or for one connection with TORC.CONSISTENCY",
-            "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value since it was created; change it with 'torc copies'",
+            "read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value "
+                + "since it was created; change it with 'torc keyspace', or for one connection with TORC.CONSISTENCY",
+            "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value "
+                + "since it was created; change it with 'torc copies'",
             "sloppy-quorum is on, not off (option --sloppy-quorum): it was fixed when the cluster was created",
             "weight is 100, not 200 (option --weight): the cluster has stored the weight since the node joined; change it with 'torc weight'",
         ]);
@@ -54,7 +56,9 @@ public sealed class FixedSettingsTests
 
     [Fact]
     public void Nothing_is_told_of_what_the_user_left_open() =>
-        FixedSettings.Differences(SettingSources.Read(new Dictionary<string, string> { ["shards"] = "0" }, None, null), FixedSettings.Counting(Directory, Map(), 0)).ShouldBeEmpty();
+        FixedSettings.Differences(
+            SettingSources.Read(new Dictionary<string, string> { ["shards"] = "0" }, None, null),
+            FixedSettings.Counting(Directory, Map(), 0)).ShouldBeEmpty();
 
     [Fact]
     public void A_node_that_will_move_to_its_rack_says_so()

@@ -23,7 +23,9 @@ using Torc.Tests.Server.Hosting.Peers;
 
 namespace Torc.Tests.Server.Hosting;
 
-/// <summary>A node of one shard on real threads and a real disk, with clients that are pipes instead of sockets.</summary>
+/// <summary>
+/// A single-shard node with real threads and a real disk. Clients connect through in-memory pipes instead of sockets.
+/// </summary>
 internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 {
     public const int SegmentBytes = 8 << 20;
@@ -38,10 +40,15 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     private readonly BrokerHost _broker;
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="durability">Of the log.</param>
-    /// <param name="starts">Without, it has no threads and serves nobody, and its log may be filled to the last byte.</param>
-    /// <param name="onLoop">An event loop runs its turns; otherwise whoever brings work does.</param>
-    /// <param name="residentBytesMax">Memory for records.</param>
+    /// <param name="durability">When the log is synced to disk.</param>
+    /// <param name="starts">
+    /// If false, the shard starts no threads, serves no clients and reserves no segments, so a test can fill its log
+    /// completely.
+    /// </param>
+    /// <param name="onLoop">
+    /// If true, an event loop runs the shard. Otherwise, the thread that submits work runs it.
+    /// </param>
+    /// <param name="residentBytesMax">The most memory that log records may occupy.</param>
     public HostedShard(Durability durability = Durability.Always, bool starts = true, bool onLoop = false, long residentBytesMax = 1L << 30)
     {
         _disk = LibcDisk.OpenDirectory(_directory.Path);
@@ -51,7 +58,9 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         var self = new NodeInfo(0, "n:1", "n", 1, 1, "dc", "rack", 1, 5);
         var settings = new FormationSettings(
             ["n:1"], 16, 1, [.. Enumerable.Range(0, 16).Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
-        _node = new TorcNode(new NodeIdentity(self, 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(), CommandFamilies.CreateTable());
+        _node = new TorcNode(
+            new NodeIdentity(self, 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(),
+            CommandFamilies.CreateTable());
         var storage = new StorageOptions { SegmentBytes = SegmentBytes, Durability = durability, ResidentBytesMax = residentBytesMax };
         if (!starts)
             storage = storage with { ReservedSegments = 0 };
@@ -83,12 +92,18 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 
     public ClientRegistry Clients { get; } = new();
 
-    /// <summary>The first fault that the node met.</summary>
+    /// <summary>Completes with the node's first fatal error.</summary>
     public Task<Exception> Failed => _failed.Task;
 
-    /// <summary>A client: what it holds is its end of the connection.</summary>
-    /// <param name="outputBytesMax">Limit on replies that wait for it.</param>
-    /// <param name="wasWoken">Whoever had the connection before was to be woken, and had noticed by itself.</param>
+    /// <summary>
+    /// Connects a client. Returns the client's end of the pipe, the task that serves it, and the server-side
+    /// connection.
+    /// </summary>
+    /// <param name="outputBytesMax">The limit on the client's unread replies.</param>
+    /// <param name="wasWoken">
+    /// Cancels the connection's first read, as happens when a wake-up that was meant for its previous handler arrives
+    /// late.
+    /// </param>
     public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool wasWoken = false)
     {
         (IDuplexPipe end, ClientConnection client) = Accept(outputBytesMax, wasWoken);

@@ -8,7 +8,10 @@ namespace Torc.Tests.Server.Hosting;
 
 public sealed class NodeConfigurationTests
 {
-    /// <summary>No peer can dial 0.0.0.0: a member that listens everywhere is where the cluster's map has it, at the port that it has now.</summary>
+    /// <summary>
+    /// Peers cannot dial 0.0.0.0, so a member that binds to all interfaces advertises its host from the cluster map,
+    /// with its current port.
+    /// </summary>
     [Theory]
     [InlineData("0.0.0.0", "", "db1.example:7400")]
     [InlineData("::", "", "db1.example:7400")]

@@ -3,6 +3,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
+/// <summary>
+/// Tests the checker for invariant 1 (no acknowledged write is lost) on histories of appends. An operation's outcome is
+/// unknown if its client got no definite reply.
+/// </summary>
 public class AppendCheckerTests
 {
     private readonly Scenario _scenario = new();

@@ -5,7 +5,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>The checkers that live on the nodes' reports rather than on what clients saw.</summary>
+/// <summary>
+/// Tests the simulator's checkers that use events from inside the nodes instead of client histories. The invariant
+/// numbers are listed in docs/internals/verification.md.
+/// </summary>
 public class EventCheckersTests
 {
     private static readonly int[] Replicas = [1, 2, 3];
@@ -125,7 +128,7 @@ public class EventCheckersTests
         AgreementChecker.Check(rows, _ => Replicas).ShouldBeEmpty();
         AgreementChecker.Check([.. rows[..2], new(3, 7, "a", 6)], _ => Replicas).Count().ShouldBe(1);
         AgreementChecker.Check(rows[..2], _ => Replicas).Single().Key.ShouldBe("a", "a missing row");
-        AgreementChecker.Check(rows, _ => [1, 2]).ShouldBeEmpty("node 3 is no replica");
+        AgreementChecker.Check(rows, _ => [1, 2]).ShouldBeEmpty("node 3 is not a replica");
     }
 
     [Theory]
@@ -147,7 +150,10 @@ public class EventCheckersTests
         checker.Violations.Any().ShouldBe(!isMet);
     }
 
-    /// <summary>Nodes 1 and 2 are complete from the start, 3 never is, 4 is complete and no replica.</summary>
+    /// <summary>
+    /// Creates a checker for which replicas 1 and 2 are in sync from the start and replica 3 never is. Node 4 is in
+    /// sync, but is not in the replica set.
+    /// </summary>
     private static QuorumChecker MakeQuorumChecker()
     {
         var checker = new QuorumChecker();
@@ -156,7 +162,8 @@ public class EventCheckersTests
         return checker;
     }
 
-    private static WriteDecided Write(long started, long decided, params int[] counted) => new(started, decided, 1, 7, ConsistencyLevel.Quorum, counted) { Sets = Sets };
+    private static WriteDecided Write(long started, long decided, params int[] counted) =>
+        new(started, decided, 1, 7, ConsistencyLevel.Quorum, counted) { Sets = Sets };
 
     private static UInt128 Stamp(ulong stamp, ulong actor) => new(stamp, actor);
 }

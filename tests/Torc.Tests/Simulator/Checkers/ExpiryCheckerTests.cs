@@ -2,6 +2,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
+/// <summary>
+/// Tests the checker for invariant 6: no read returns a value after it has expired. An Expire operation without a time
+/// stands for PERSIST.
+/// </summary>
 public class ExpiryCheckerTests
 {
     private readonly Scenario _scenario = new();

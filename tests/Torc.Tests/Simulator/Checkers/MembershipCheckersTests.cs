@@ -6,7 +6,7 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>What the checkers hold a cluster to whose members and sets change.</summary>
+/// <summary>Tests the invariants that the simulator checks while a cluster's members and replica sets change.</summary>
 public class MembershipCheckersTests
 {
     private const int Partition = 7;
@@ -86,7 +86,7 @@ public class MembershipCheckersTests
             (operation.MovedMicros, operation.CopiesLeast) = (10_000, 1);
         scenario.Broken(StaleReadChecker.Check).ShouldBe([1]);
         scenario.Lost(1, 5);
-        scenario.Broken(StaleReadChecker.Check).ShouldBeEmpty("a majority of one copy is one");
+        scenario.Broken(StaleReadChecker.Check).ShouldBeEmpty("the only replica lost its data");
     }
 
     private static void Remove(ClusterMapDraft draft)

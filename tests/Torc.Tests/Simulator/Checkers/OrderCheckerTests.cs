@@ -2,6 +2,9 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
+/// <summary>
+/// Tests the simulator's linearizability checker. The first two numbers of each operation are its start and end times.
+/// </summary>
 public class OrderCheckerTests
 {
     private readonly OrderHistory _history = new();

@@ -2,7 +2,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>A hand-written history for <see cref="OrderChecker"/>. Each operation is on a connection of its own unless one is named. Times are anything that rises.</summary>
+/// <summary>
+/// Builds a history for the linearizability checker, <see cref="OrderChecker"/>. Each operation uses its own connection
+/// unless <c>client</c> is given. <c>from</c> and <c>to</c> are its start and end times, in any unit.
+/// </summary>
 internal sealed class OrderHistory
 {
     private readonly List<Operation> _operations = [];
@@ -29,7 +32,8 @@ internal sealed class OrderHistory
     public Operation Delete(long from, long to, bool isThere) =>
         Add(OperationKind.Delete, from, to, null, null, null, isThere ? OperationOutcome.Done : OperationOutcome.NotApplied);
 
-    public Operation Unknown(OperationKind kind, long from, string? value = null, int? client = null) => Add(kind, from, from, value, null, client, OperationOutcome.Unknown);
+    public Operation Unknown(OperationKind kind, long from, string? value = null, int? client = null) =>
+        Add(kind, from, from, value, null, client, OperationOutcome.Unknown);
 
     public Operation Refused(OperationKind kind, long from, long to, string? value = null) => Add(kind, from, to, value, null, null, OperationOutcome.Refused);
 

@@ -4,13 +4,19 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>Random histories of few operations, against a search that tries every order and remembers nothing.</summary>
+/// <summary>
+/// Compares the linearizability search with a brute-force search over all orders, on short random histories.
+/// </summary>
 public class OrderSearchTests
 {
     private const int Histories = 4_000;
     private const int OperationsMax = 7;
-    private static readonly OperationKind[] Counter = [OperationKind.Read, OperationKind.Increment, OperationKind.Increment, OperationKind.WriteIfAbsent, OperationKind.ReadAndDelete];
-    private static readonly OperationKind[] Text = [OperationKind.Read, OperationKind.Append, OperationKind.Append, OperationKind.WriteIfAbsent, OperationKind.ReadAndDelete, OperationKind.Write, OperationKind.Delete];
+    private static readonly OperationKind[] Counter =
+        [OperationKind.Read, OperationKind.Increment, OperationKind.Increment, OperationKind.WriteIfAbsent,
+        OperationKind.ReadAndDelete];
+    private static readonly OperationKind[] Text =
+        [OperationKind.Read, OperationKind.Append, OperationKind.Append, OperationKind.WriteIfAbsent,
+        OperationKind.ReadAndDelete, OperationKind.Write, OperationKind.Delete];
 
     [Fact]
     public void What_came_of_an_order_is_accepted_and_a_changed_answer_as_far_as_another_order_explains_it()
@@ -32,7 +38,10 @@ public class OrderSearchTests
         rejected.ShouldBeGreaterThan(Histories / 10);
     }
 
-    /// <summary>Operations take effect one by one, each at a moment within its span.</summary>
+    /// <summary>
+    /// Generates a linearizable history, in which each operation takes effect at one instant between its start and its
+    /// end.
+    /// </summary>
     private static List<Told> Play(SeededRandom random)
     {
         OperationKind[] kinds = random.Chance(0.5) ? Counter : Text;
@@ -60,7 +69,10 @@ public class OrderSearchTests
         return random.Chance(0.3) ? Pipelined(history) : history;
     }
 
-    /// <summary>What took effect one after the other and was sent at one time may be one pipeline.</summary>
+    /// <summary>
+    /// Moves every second operation into one client's pipeline, which spans the whole history. The result is still
+    /// linearizable, because those operations took effect in pipeline order.
+    /// </summary>
     private static List<Told> Pipelined(List<Told> history)
     {
         int from = history.Min(told => told.From), to = history.Max(told => told.To);
@@ -88,7 +100,8 @@ public class OrderSearchTests
         OperationKind.WriteIfAbsent or OperationKind.Delete when told.IsAnswered =>
             told with { Outcome = told.Outcome == OperationOutcome.Done ? OperationOutcome.NotApplied : OperationOutcome.Done },
         OperationKind.Increment or OperationKind.Append when told.IsAnswered => told with { Answer = $"{1 + random.Below(4)}" },
-        OperationKind.Read or OperationKind.ReadAndDelete when told.IsAnswered => told with { Answer = random.Chance(0.3) ? null : told.Answer is null ? "1" : told.Answer + "a" },
+        OperationKind.Read or OperationKind.ReadAndDelete when told.IsAnswered =>
+            told with { Answer = random.Chance(0.3) ? null : told.Answer is null ? "1" : told.Answer + "a" },
         _ => told with { Outcome = OperationOutcome.Refused },
     };
 

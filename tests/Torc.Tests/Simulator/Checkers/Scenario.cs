@@ -3,7 +3,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>A hand-written history of one key on three replicas. Times are milliseconds from the start, which is wall clock 1,000,000.</summary>
+/// <summary>
+/// Builds a history of operations on one key with three replicas, for testing the simulator's checkers. Times are
+/// milliseconds since <see cref="Epoch"/>, the wall-clock time at the start.
+/// </summary>
 internal sealed class Scenario
 {
     public const long Epoch = 1_000_000;
@@ -11,10 +14,14 @@ internal sealed class Scenario
 
     public History History { get; } = new(replicationFactor: 3, Epoch);
 
-    /// <summary>The connection on which what follows is sent; null: on one of its own each.</summary>
+    /// <summary>
+    /// The connection that sends the following operations. If null, each operation uses its own connection.
+    /// </summary>
     public int? Connection { get; set; }
 
-    /// <summary>A mutation that is answered at <paramref name="to"/>.</summary>
+    /// <summary>
+    /// Adds a mutation that starts at <paramref name="from"/> and completes at <paramref name="to"/>.
+    /// </summary>
     public Operation Do(
         OperationKind kind,
         long from,
@@ -33,7 +40,9 @@ internal sealed class Scenario
 
     public Operation Unanswered(OperationKind kind, long from) => Start(kind, from, ConsistencyLevel.Quorum, 0);
 
-    /// <summary>A read that returns the tokens of these operations; nil for none.</summary>
+    /// <summary>
+    /// Adds a quorum read that returns the concatenated values of the given writes, or nil if there are none.
+    /// </summary>
     public Operation Read(long from, long to, params Operation[] writers) => ReadAt(ConsistencyLevel.Quorum, from, to, writers);
 
     public Operation ReadAt(ConsistencyLevel level, long from, long to, params Operation[] writers) =>
@@ -50,7 +59,7 @@ internal sealed class Scenario
 
     public void Recovered(int node, long at) => History.Losses.Recovered(node, at * Micros);
 
-    /// <summary>The invariants that are broken, in order.</summary>
+    /// <summary>Runs a checker, and returns the invariant number of each violation in the order found.</summary>
     public int[] Broken(Func<History, IEnumerable<Violation>> checker) =>
         [.. checker(History).Select(violation => violation.Invariant)];
 

@@ -3,6 +3,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
+/// <summary>
+/// Tests the checker for invariant 1 (no acknowledged write is lost, and no unwritten value is read) and invariant 4
+/// (quorum reads never go backward).
+/// </summary>
 public class StaleReadCheckerTests
 {
     private readonly Scenario _scenario = new();
@@ -17,7 +21,7 @@ public class StaleReadCheckerTests
         _scenario.Read(20, 21, first);
         _scenario.Read(22, 23, second);
         _scenario.Read(24, 25, first);
-        Broken.ShouldBeEmpty("overlapping writes went either way, and a restamped one may come back");
+        Broken.ShouldBeEmpty("either concurrent write may win, and a write retried with a new timestamp may reappear");
     }
 
     [Fact]
@@ -64,7 +68,7 @@ public class StaleReadCheckerTests
         Broken.ShouldBeEmpty();
 
         _scenario.Read(0, 14, first);
-        Broken.ShouldBe([1], "a write in front of the read is not seen");
+        Broken.ShouldBe([1], "the read missed an earlier write of its pipeline");
     }
 
     [Fact]
@@ -88,7 +92,7 @@ public class StaleReadCheckerTests
         Broken.ShouldBe([1]);
     }
 
-    /// <summary>One of them may be answered by replicas that another client's write has not reached.</summary>
+    /// <summary>Either read may be answered by replicas that the other client's write has not reached yet.</summary>
     [Fact]
     public void Reads_of_one_pipeline_may_see_another_clients_write_in_either_order()
     {
@@ -164,7 +168,10 @@ public class StaleReadCheckerTests
         Broken.ShouldBe([1, 1, 1, 1]);
     }
 
-    /// <summary>Two nodes coordinate a SET NX each. The one that loses has its value on its own copy until it runs again.</summary>
+    /// <summary>
+    /// Two nodes each coordinate a SET NX. The loser's value stays on its coordinator's replica until the command is
+    /// retried.
+    /// </summary>
     [Theory]
     [InlineData(ConsistencyLevel.One, false)]
     [InlineData(ConsistencyLevel.LocalOne, false)]
@@ -259,7 +266,7 @@ public class StaleReadCheckerTests
         _scenario.Lost(1, 36);
         _scenario.Recovered(1, 38);
         _scenario.Read(40, 41, first);
-        Broken.ShouldBe([1], "one node at a time");
+        Broken.ShouldBe([1], "only one node at a time had lost data");
         _scenario.Lost(1, 50);
         _scenario.Lost(2, 55);
         _scenario.Read(60, 61, first);

@@ -4,7 +4,9 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Simulator.Cluster;
 
-/// <summary>Machines beyond the first nodes: they join over the simulated network by the shipped code, consensus included.</summary>
+/// <summary>
+/// Tests joins and rolling upgrades of simulated nodes, which run the production code, including consensus.
+/// </summary>
 public sealed class GrowingClusterTests
 {
     [Theory]
@@ -30,7 +32,10 @@ public sealed class GrowingClusterTests
         cluster.ControlOf(3).Self.Id.ShouldBe((ushort)3);
     }
 
-    /// <summary>Nodes of the version before and of this one work together; what came with this one is used once the last is upgraded.</summary>
+    /// <summary>
+    /// Old and new nodes work together. The cluster level, which enables new features, rises only after the last node
+    /// is upgraded.
+    /// </summary>
     [Fact]
     public void A_rolling_upgrade_raises_the_level_with_its_last_node()
     {
@@ -39,7 +44,7 @@ public sealed class GrowingClusterTests
         cluster.ControlOf(0).View.Map!.Level.ShouldBe(ClusterLevel.Oldest);
         for (int machine = 0; machine < MachineCluster.FirstNodes; machine++)
         {
-            cluster.ControlOf(1).View.Map!.Level.ShouldBe(ClusterLevel.Oldest, $"node {machine} runs the version before");
+            cluster.ControlOf(1).View.Map!.Level.ShouldBe(ClusterLevel.Oldest, $"node {machine} runs the old version");
             cluster[machine].Kill();
             cluster[machine].Start();
             cluster.Until(() => cluster.IsWhole);

@@ -13,7 +13,10 @@ using Torc.Simulator.Time;
 
 namespace Torc.Tests.Simulator.Cluster;
 
-/// <summary>Three first nodes on simulated machines, and one machine more, which has them for seeds; no clients, and no faults but those that a test makes.</summary>
+/// <summary>
+/// A simulated cluster with three founding nodes and, by default, a fourth machine that uses them as seeds. It has no
+/// clients, and only the faults that a test injects.
+/// </summary>
 internal sealed class MachineCluster : INodeObserver
 {
     public const int FirstNodes = 3;
@@ -28,7 +31,8 @@ internal sealed class MachineCluster : INodeObserver
         _network = new SimulatedNetwork(_queue, random.Fork("network"), settings.Network);
         var formation = new FormationSettings(
             [.. Enumerable.Range(0, FirstNodes).Select(SimulatedMachine.AddressOf)], settings.Partitions, settings.ReplicationFactor,
-            [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
+            [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
+                .Select(id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
         var context = new ClusterContext(settings, formation, _queue, _network, CommandFamilies.CreateTable(), this, Defect.None);
         for (int machine = 0; machine < machines; machine++)
         {
@@ -39,17 +43,18 @@ internal sealed class MachineCluster : INodeObserver
 
     public SimulatedMachine this[int machine] => _machines[machine];
 
-    /// <summary>What nodes told of themselves.</summary>
+    /// <summary>The events that the nodes have reported.</summary>
     public List<(int Node, NodeEvent Event)> Events { get; } = [];
 
     public ControlPlane ControlOf(int machine) => _machines[machine].Host!.Node.Control;
 
     public bool IsMember(int machine) => _machines[machine].Host?.Node.View.Membership == MembershipState.Member;
 
-    /// <summary>All first nodes are members and linked with each other.</summary>
-    public bool IsWhole => Enumerable.Range(0, FirstNodes).All(node => IsMember(node) && Enumerable.Range(0, FirstNodes).All(other => ControlOf(node).View.IsUp((ushort)other)));
+    /// <summary>True if all founding nodes are members and see each other as up.</summary>
+    public bool IsWhole => Enumerable.Range(0, FirstNodes).All(node =>
+        IsMember(node) && Enumerable.Range(0, FirstNodes).All(other => ControlOf(node).View.IsUp((ushort)other)));
 
-    /// <summary>Cuts a machine off from the others, or ends that.</summary>
+    /// <summary>Partitions a machine from all others, or heals that partition.</summary>
     public void SetAlone(int machine, bool isAlone)
     {
         int address = ClusterContext.PeerAddress(machine);

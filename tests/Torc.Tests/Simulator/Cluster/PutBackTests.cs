@@ -5,36 +5,44 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Simulator.Cluster;
 
-/// <summary>Data directories that are put back to an earlier state while nodes are down: who remembers more tells the node, which then does not count before it has caught up.</summary>
+/// <summary>
+/// Replaces a stopped node's data directory with an older copy. Peers remember a later position of the node's log and
+/// report the rollback to it, so the node does not count toward quorums until it has caught up.
+/// </summary>
 public sealed class PutBackTests
 {
     [Theory]
     [InlineData(1UL, 2)]
-    [InlineData(2UL, 2)] // with a cluster secret
-    [InlineData(1UL, 0)] // who dials the others
+    [InlineData(2UL, 2)] // An even seed enables the cluster secret.
+    [InlineData(1UL, 0)] // Node 0 dials its peers, while node 2 accepts their connections.
     [InlineData(2UL, 0)]
     public void A_node_whose_log_went_back_catches_up_before_it_counts(ulong seed, int node)
     {
         MachineCluster cluster = Whole(seed);
         DataCopy copy = CopyOf(cluster, node);
         Restart(cluster, node, copy: null);
-        Noticed(cluster).ShouldBeEmpty("it found what it had told");
-        cluster.Elapse(milliseconds: 2_000); // its heartbeats tell of what it wrote
+        Noticed(cluster).ShouldBeEmpty("a normal restart is not a rollback");
+        cluster.Elapse(milliseconds: 2_000); // Let heartbeats announce the node's new log position.
 
         cluster.Events.Clear();
         Restart(cluster, node, copy);
         Noticed(cluster).ShouldBe([node]);
-        (int Node, NodeEvent Event)[] ofCopies = [.. cluster.Events.Where(static happened => happened.Event.Kind is NodeEventKind.PartitionIncomplete or NodeEventKind.LogWentBack or NodeEventKind.PeerUp)];
-        ofCopies[0].Event.Kind.ShouldBe(NodeEventKind.LogWentBack, "before it is up for anybody");
+        (int Node, NodeEvent Event)[] ofCopies = [.. cluster.Events.Where(static happened =>
+            happened.Event.Kind is NodeEventKind.PartitionIncomplete or NodeEventKind.LogWentBack
+            or NodeEventKind.PeerUp)];
+        ofCopies[0].Event.Kind.ShouldBe(NodeEventKind.LogWentBack, "detection must precede any PeerUp event");
         ofCopies[1].Event.Kind.ShouldBe(NodeEventKind.PartitionIncomplete);
         cluster.Until(() => AllComplete(cluster, node));
 
         cluster.Events.Clear();
         Restart(cluster, node, copy: null);
-        Noticed(cluster).ShouldBeEmpty("it has told of less since");
+        Noticed(cluster).ShouldBeEmpty("the peers now know the log position after the rollback");
     }
 
-    /// <summary>It makes or joins the first map as any first node does, and holds nothing of what the others have acknowledged since.</summary>
+    /// <summary>
+    /// Such a node looks like a founding member of a new cluster, but lacks every write that was acknowledged since the
+    /// cluster formed.
+    /// </summary>
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
@@ -52,11 +60,14 @@ public sealed class PutBackTests
         cluster.Events.Clear();
         Restart(cluster, 2, copy);
         Noticed(cluster).ShouldBe([2]);
-        cluster.ControlOf(2).WasBornWithMap.ShouldBeFalse("or its copies would count at once, without a row");
+        cluster.ControlOf(2).WasBornWithMap.ShouldBeFalse("otherwise its empty replicas would count as in sync");
         cluster.Until(() => AllComplete(cluster, 2));
     }
 
-    /// <summary>Each run begins a new segment, so that after some runs its log ends further on than the others remember.</summary>
+    /// <summary>
+    /// Each start begins a new segment, so after several starts the log ends beyond the position that the peers
+    /// remember.
+    /// </summary>
     [Theory]
     [InlineData(1UL, 2)]
     [InlineData(2UL, 0)]
@@ -85,7 +96,9 @@ public sealed class PutBackTests
         cluster.Until(() => AllComplete(cluster, node));
     }
 
-    /// <summary>Such a run cannot write into its log that it was; it tells its peers of nothing then.</summary>
+    /// <summary>
+    /// A node with a full disk cannot record its start in its log, so it must not announce a log position to its peers.
+    /// </summary>
     [Fact]
     public void A_run_that_had_no_room_to_begin_is_not_missed()
     {
@@ -144,7 +157,7 @@ public sealed class PutBackTests
         return cluster[node].CopyData();
     }
 
-    /// <summary>Cleanly, so that the log of each run proves that it is whole.</summary>
+    /// <summary>Stops a node cleanly, so that its log proves at the next start that no write was lost.</summary>
     private static void Stop(MachineCluster cluster, int node)
     {
         cluster[node].BeginStopping(static () => { });
@@ -161,7 +174,10 @@ public sealed class PutBackTests
         cluster.Until(() => cluster[node].Host is not null && cluster.IsWhole);
     }
 
-    /// <summary>Files that were made ahead, and are room too, go, and the roster that would miss them.</summary>
+    /// <summary>
+    /// Leaves the disk without usable space. Preallocated segments are deleted because the log could still use them,
+    /// and so is the segment list, which would report them as missing.
+    /// </summary>
     private static void Fill(CrashableDisk disk)
     {
         foreach (DiskFileInfo file in disk.List())

@@ -6,7 +6,9 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Tests.Simulator.Days;
 
-/// <summary>The shipped controller on simulated nodes.</summary>
+/// <summary>
+/// Runs the production autoscaling controller on simulated nodes. A "day" is a run in which the load rises and falls.
+/// </summary>
 public sealed class DayTests(ITestOutputHelper output)
 {
     private const long PatienceMicros = 60_000_000;
@@ -22,8 +24,16 @@ public sealed class DayTests(ITestOutputHelper output)
     [Fact]
     public void A_bad_day_is_told()
     {
-        var day = new DayResult(DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3)], [3, 4, 3, 4, 3], [], ["lost"]) { Carried = new Dictionary<int, double>() };
-        day.Faults.ShouldBe([$"part 0: p99 is never ms, and the goal {DayPlan.Short.GoalMs}", "1.33 times the nodes of a perfect forecast", "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
+        var day = new DayResult(
+            DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3)], [3, 4, 3, 4, 3], [],
+            ["lost"])
+        {
+            Carried = new Dictionary<int, double>()
+        };
+        day.Faults.ShouldBe(
+            [$"part 0: p99 is never ms, and the goal {DayPlan.Short.GoalMs}",
+            "1.33 times the nodes of a perfect forecast",
+            "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
     }
 
     [Fact]

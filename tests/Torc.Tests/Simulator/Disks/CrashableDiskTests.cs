@@ -79,7 +79,7 @@ public class CrashableDiskTests
             .ShouldBe(["a=0,b=0", "a=1,b=0", "a=0,b=1", "a=1,b=1"], ignoreOrder: true);
         disk.CrashClones(KeepAll).Select(Describe).ShouldBe(["a=1,b=1"]);
         disk.CrashClones(Drop).Select(Describe).ShouldBe(["a=0,b=0"]);
-        Describe(disk).ShouldBe("a=1,b=1", "the disk itself goes on");
+        Describe(disk).ShouldBe("a=1,b=1", "cloning must not change the original disk");
     }
 
     [Fact]

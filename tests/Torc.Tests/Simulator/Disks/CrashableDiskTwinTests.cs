@@ -5,9 +5,9 @@ using Torc.Storage.Disk;
 namespace Torc.Tests.Simulator.Disks;
 
 /// <summary>
-/// Random calls against a twin of plain byte arrays: live content, and after a crash the rules that hold for every
-/// image: dropping gives the last synced bytes, keeping all gives the live bytes, any other mode gives per byte one of
-/// the values that byte had since its last sync.
+/// Compares the simulated disk with a model of plain byte arrays under random operations. After a crash, DropUnsynced
+/// must leave the last synced content, and KeepAll the latest content. In the other modes, each byte must be zero or
+/// have a value that it had since the last sync.
 /// </summary>
 public class CrashableDiskTwinTests
 {

@@ -5,7 +5,10 @@ using Torc.Simulator.Failovers;
 
 namespace Torc.Tests.Simulator.Failovers;
 
-/// <summary>The even nodes are in dc0, which has the majority of the voters and is lost.</summary>
+/// <summary>
+/// Tests failover and failback between two simulated data centers (sites). The even-numbered nodes are in dc0, which
+/// has the majority of the voters and is the site that is lost.
+/// </summary>
 public sealed class FailoverCommandTests : IDisposable
 {
     private readonly TwoSites _sites = new(new FailoverPlan(Seed: 1));
@@ -188,7 +191,10 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Call(_sites.Lost[0], ["TORC.CONSISTENCY", "RESET"], ["HLEN", "h"])![1].Integer.ShouldBe(2);
     }
 
-    /// <summary>The returned machine reaches only the lost site, which has not heard of the failover.</summary>
+    /// <summary>
+    /// Fails over, and then wipes and returns a survivor that can reach only the lost site, which does not know of the
+    /// failover.
+    /// </summary>
     private SimulatedMachine WipeSurvivorNextToLostSite()
     {
         Call("SET k old").ShouldBeEmpty();
@@ -200,13 +206,16 @@ public sealed class FailoverCommandTests : IDisposable
         SimulatedMachine wiped = _sites.Survivors[^1];
         wiped.Wipe();
         _sites.Cut([wiped], _sites.Survivors);
-        _sites.Cluster.Run(micros: 5_000_000); // its old connections end, along with the maps that wait in them
+        // Let the old connections time out, which drops the cluster maps queued in them.
+        _sites.Cluster.Run(micros: 5_000_000);
         _sites.Heal([wiped], _sites.Lost);
         wiped.Start();
         return wiped;
     }
 
-    /// <summary>Takes commands that are separated by semicolons, and returns the last one's error, if any.</summary>
+    /// <summary>
+    /// Runs commands that are separated by semicolons, and returns the last command's error, or an empty string.
+    /// </summary>
     private string Call(string commands) =>
         _sites.Call(_sites.Survivors[0], [.. commands.Split(';').Select(command => command.Split(' '))])![^1]
             is { IsError: true } error ? error.Text : "";

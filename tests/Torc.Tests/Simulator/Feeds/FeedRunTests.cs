@@ -13,7 +13,7 @@ public sealed class FeedRunTests
     private const int SeedsMax = 200;
     private const long DurationMicros = 3_000_000;
 
-    /// <summary>What a checker has to report.</summary>
+    /// <summary>For each deliberate change feed defect, text that the violation report must contain.</summary>
     private static readonly Dictionary<Defect, string> Findings = new()
     {
         [Defect.ChangeNotCaptured] = "is missing from the feed",

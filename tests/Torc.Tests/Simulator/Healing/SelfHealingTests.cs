@@ -6,7 +6,10 @@ using Torc.Simulator.Network;
 
 namespace Torc.Tests.Simulator.Healing;
 
-/// <summary>Clusters that lose machines or are partitioned, with no operator. <c>TORC_NIGHTLY=1</c> runs more seeds.</summary>
+/// <summary>
+/// Tests automatic recovery in simulated clusters that lose machines or suffer network partitions.
+/// <c>TORC_NIGHTLY=1</c> runs more seeds.
+/// </summary>
 public sealed class SelfHealingTests
 {
     private const long Delay = HealingCluster.DelayMicros, HealingMicrosMax = Delay + 60_000_000;
@@ -52,7 +55,10 @@ public sealed class SelfHealingTests
         ShouldHaveThreeReplicasOfEveryWrite(healing);
     }
 
-    /// <summary>Each partition lasts longer than the delay. The first isolates one node, which looks like a death.</summary>
+    /// <summary>
+    /// Each network partition lasts longer than the self-healing delay. The first isolates one node, which the others
+    /// cannot distinguish from a crash.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void No_partition_removes_a_healthy_node(ulong seed)
@@ -111,7 +117,9 @@ public sealed class SelfHealingTests
         .RunUntil(() => !cluster.Machines.IsMember(lost) && !cluster.Map.IsChanging && cluster.IsWhole, HealingMicrosMax)
         .ShouldBeTrue(string.Join(' ', PlansOf(cluster)));
 
-    /// <summary>Reads repair replicas, so the replicas are counted before every key is read.</summary>
+    /// <summary>
+    /// Counts the replicas before reading the keys back, because read repair would hide a missing replica.
+    /// </summary>
     private static void ShouldHaveThreeReplicasOfEveryWrite(HealingCluster healing)
     {
         healing.Clients.Stop();

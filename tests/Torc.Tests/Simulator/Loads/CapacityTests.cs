@@ -7,7 +7,7 @@ namespace Torc.Tests.Simulator.Loads;
 
 public sealed class CapacityTests
 {
-    /// <summary>A tight bound on slow CPUs, which few requests are enough to reach.</summary>
+    /// <summary>Uses slow CPUs and a tight p99 limit, so that a few requests are enough to find the capacity.</summary>
     private static readonly CapacityPlan Brief =
         new() { TrialRequests = 500, Partitions = 64, Costs = new ProcessorCosts().Times(10), P99Micros = 3_000 };
 

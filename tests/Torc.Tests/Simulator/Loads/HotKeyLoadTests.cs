@@ -4,7 +4,10 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Tests.Simulator.Loads;
 
-/// <summary>Five nodes under Zipfian load, and with half of all requests on one key, beside the same nodes with <c>hot-key-taming off</c>. <c>TORC_NIGHTLY=1</c> runs the other mixes.</summary>
+/// <summary>
+/// Compares five simulated nodes with and without request coalescing for hot keys, under Zipfian load and with half of
+/// all requests on one key. <c>TORC_NIGHTLY=1</c> runs more read/write mixes.
+/// </summary>
 public sealed class HotKeyLoadTests(ITestOutputHelper output)
 {
     private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
@@ -37,16 +40,21 @@ public sealed class HotKeyLoadTests(ITestOutputHelper output)
         rate.ShouldBeGreaterThan(Measure(shape, tames: false).Rate);
     }
 
-    /// <summary>Requests in a second, and the busiest processor beside the average. The costs are the measured ones, and the options the shipped ones.</summary>
+    /// <summary>
+    /// Returns the requests per second, and the ratio of the busiest node's CPU use to the average. The simulation uses
+    /// CPU costs measured on real nodes, and the default options.
+    /// </summary>
     private (double Rate, double Busiest) Measure(LoadShape shape, bool tames)
     {
         const int underWay = 1_000;
         const long findingMicros = 420_000, settlingMicros = 10_000;
         long measuredMicros = IsNightly ? 100_000 : 30_000;
         int findingRequests = !tames ? 0 : shape.HotShare > 0 ? 3 : 10;
-        using var cluster = new LoadedCluster(LoadedCluster.Calm with { Node = new NodeOptions { HotKeys = new HotKeyOptions { Coalesces = tames } } }, new ProcessorCosts(), seed: 1);
+        using var cluster = new LoadedCluster(
+            LoadedCluster.Calm with { Node = new NodeOptions { HotKeys = new HotKeyOptions { Coalesces = tames } } },
+            new ProcessorCosts(), seed: 1);
         var clients = new LoadClients(cluster, shape);
-        clients.Keep(findingRequests); // a light load finds the hottest keys in fewer steps
+        clients.Keep(findingRequests); // Detect the hot keys under a light load, which takes fewer simulation steps.
         cluster.Run(findingMicros);
         clients.Keep(underWay - findingRequests);
         cluster.Run(settlingMicros);
@@ -56,7 +64,8 @@ public sealed class HotKeyLoadTests(ITestOutputHelper output)
 
         LoadTally tally = clients.TakeTally();
         (double rate, double busiest) = (tally.LatencyMicros.Count * 1e6 / measuredMicros, busy.Max() / busy.Average());
-        output.WriteLine($"{shape}, tamed {tames}: {rate:N0} in a second, the busiest node {busiest:F2} of the average, {tally.Failed} failed");
+        output.WriteLine($"{shape}, coalescing {tames}: {rate:N0} requests/s, "
+            + $"busiest node at {busiest:F2} times the average, {tally.Failed} failed");
         if (tames)
             tally.Failed.ShouldBe(0);
         clients.StopAndCheck().ShouldBeEmpty();

@@ -3,7 +3,10 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Tests.Simulator.Loads;
 
-/// <summary>The simulated processor takes what real ones were measured to take, and the load's own checker speaks up.</summary>
+/// <summary>
+/// Checks that the simulator's CPU costs match measurements of real nodes, and that the load generator detects lost
+/// writes.
+/// </summary>
 public sealed class LoadTests
 {
     private const long MeasuredMicros = 30_000;
@@ -16,7 +19,8 @@ public sealed class LoadTests
     {
         using var cluster = new LoadedCluster(LoadedCluster.Calm with { Nodes = nodes, Copies = nodes }, new ProcessorCosts(), seed: 1);
         int written = 0;
-        LoadConnection[] connections = [.. Enumerable.Range(0, nodes * connectionsPerNode).Select(number => new LoadConnection(cluster.Callers, number % nodes))];
+        LoadConnection[] connections = [.. Enumerable.Range(0, nodes * connectionsPerNode)
+            .Select(number => new LoadConnection(cluster.Callers, number % nodes))];
         cluster.Run(MeasuredMicros);
         Array.ForEach(connections, SendPipeline);
         cluster.Run(MeasuredMicros / 5);

@@ -18,12 +18,15 @@ public sealed class OverloadTests(ITestOutputHelper output)
     private static readonly int[] Concurrencies = [512, 2_048];
     private static readonly Lazy<double> MeasuredPeak = new(static () => Concurrencies.Max(RateAt));
 
-    /// <summary>The server's default timeouts, from which the node derives its budget.</summary>
+    /// <summary>The server's default timeouts, from which a node derives its limit on in-flight commands.</summary>
     private static NodeOptions Options => new() { OperationTimeoutMs = 3_000, ForwardTimeoutMs = 3_500 };
 
     private static double Peak => MeasuredPeak.Value;
 
-    /// <summary>A whole second's work, which is too much unless the node lowers it.</summary>
+    /// <summary>
+    /// The configured limit on in-flight commands per node. It equals one second of work, which is too high unless the
+    /// node lowers it adaptively.
+    /// </summary>
     private static int Budget => (int)(Peak / Nodes);
 
     [Fact]

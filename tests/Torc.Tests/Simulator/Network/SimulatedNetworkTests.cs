@@ -83,7 +83,7 @@ public class SimulatedNetworkTests
 
         pair.AtServer.Text.ShouldBe("last words");
         pair.AtServer.Closed.ShouldBe(1);
-        pair.AtClient.Closed.ShouldBe(0, "it closed itself");
+        pair.AtClient.Closed.ShouldBe(0, "the end that closes gets no notification");
     }
 
     [Fact]

@@ -20,7 +20,8 @@ public sealed class ActiveActiveRunTests
     [InlineData(Defect.ChangeRenamed, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.BaseUnchecked, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.PolicyIgnored, SiteChecker.AvailabilityInvariant)]
-    [InlineData(Defect.ChangesUnnamed, SiteChecker.ReportInvariant)] // rows lose their lineage too
+    // This defect also drops the write history in each row, which is needed to report lost writes.
+    [InlineData(Defect.ChangesUnnamed, SiteChecker.ReportInvariant)]
     [InlineData(Defect.RootsAlwaysMatch, ActiveActiveRun.ConvergenceInvariant)]
     public void A_deliberate_defect_is_caught(Defect defect, int invariant)
     {

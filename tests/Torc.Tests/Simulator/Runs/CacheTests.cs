@@ -5,7 +5,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Nodes evict while they fail: what is evicted stays so, and no other promise is broken.</summary>
+/// <summary>
+/// Simulates eviction under node and network faults. Evicted keys must not reappear, and all other invariants must
+/// hold.
+/// </summary>
 public sealed class CacheTests
 {
     private const long DurationMicros = 20_000_000;
@@ -16,8 +19,15 @@ public sealed class CacheTests
     [InlineData(3, 4)]
     public void What_is_evicted_stays_so(ulong seed, int nodes)
     {
-        var faults = new FaultOptions { Kinds = [FaultKind.Kill, FaultKind.Pause, FaultKind.CutBothWays], IntervalMeanMicros = 4_000_000, DurationMicrosMax = 6_000_000 };
-        RunSettings settings = CacheWorkload.Into(new RunSettings { Nodes = nodes, Copies = Math.Min(nodes, 3), Shards = 1, Sloppy = false, Faults = faults }, new SeededRandom(seed));
+        var faults = new FaultOptions
+        {
+            Kinds = [FaultKind.Kill, FaultKind.Pause, FaultKind.CutBothWays],
+            IntervalMeanMicros = 4_000_000,
+            DurationMicrosMax = 6_000_000
+        };
+        RunSettings settings = CacheWorkload.Into(
+            new RunSettings { Nodes = nodes, Copies = Math.Min(nodes, 3), Shards = 1, Sloppy = false, Faults = faults },
+            new SeededRandom(seed));
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, DurationMicros));
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
         result.FoundEvicted.ShouldBeGreaterThan(20);

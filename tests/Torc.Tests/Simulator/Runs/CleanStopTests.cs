@@ -7,7 +7,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Processes that are asked to end and started again, under load: what they acknowledged is there, and they know it.</summary>
+/// <summary>
+/// Shuts nodes down cleanly and restarts them under load. A restarted node must have every write that it acknowledged,
+/// and must be in sync without catching up.
+/// </summary>
 public sealed class CleanStopTests
 {
     private const long DurationMicros = 20_000_000;
@@ -24,10 +27,10 @@ public sealed class CleanStopTests
         long completed = CompletedWithoutStops(seed, durability);
         RunResult stops = Run(seed, durability, FaultKind.Stop);
         stops.Faults[FaultKind.Stop].ShouldBeGreaterThan(StopsMin);
-        Completed(stops).ShouldBe(completed, "each copy became complete when the cluster was formed, and never again");
+        Completed(stops).ShouldBe(completed, "each replica must become in sync only once, when the cluster forms");
     }
 
-    /// <summary>What tells that the test above can fail.</summary>
+    /// <summary>The control case, which shows that the test above can fail.</summary>
     [Fact]
     public void One_that_was_killed_has()
     {

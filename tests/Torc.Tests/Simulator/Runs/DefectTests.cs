@@ -6,19 +6,20 @@ using Torc.Tests.Node.Replication.Commits;
 namespace Torc.Tests.Simulator.Runs;
 
 /// <summary>
-/// Every deliberate defect is caught by the checker of the invariant that it breaks (docs/internals/simulation.md), and what provokes it is harmless
-/// without it. What is caught with one seed may need the next after an unrelated change, because that shifts all random choices.
+/// Checks that the simulator catches every deliberate defect with the checker of the invariant that it breaks
+/// (docs/internals/simulation.md), and that the scenario which triggers a defect passes without that defect. Several
+/// seeds are tried, because an unrelated code change shifts all random choices.
 /// </summary>
 public class DefectTests
 {
-    /// <summary>Most defects show within seconds, so a short run comes before the long ones.</summary>
+    /// <summary>Most defects appear within seconds, so a short run is tried before the long runs.</summary>
     private const long QuickMicros = 4_000_000;
 
     private const long DefectMicros = 30_000_000;
     private const long HarmlessMicros = 8_000_000;
     private const int SeedsMax = 30;
 
-    /// <summary>Per defect: the invariants whose violation shows it, and a seed that does.</summary>
+    /// <summary>For each defect, the invariants that it violates and the first seed to try.</summary>
     private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> Expected = new()
     {
         [Defect.ReplyBeforeSync] = ([1], 1),
@@ -98,7 +99,10 @@ public class DefectTests
         [Defect.RetiredTreeForgotten] = ([25], 1),
     };
 
-    /// <summary>The same for the defects of pipelines and homes.</summary>
+    /// <summary>
+    /// Like <see cref="Expected"/>, for defects in pipelines and in forwarding transactions to their home, the shard
+    /// that runs all transactions on a busy key.
+    /// </summary>
     private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> ExpectedOfPipelines = new()
     {
         [Defect.PipelineNotOrdered] = ([23], 1),

@@ -4,7 +4,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Runs in which all keys are hot and their requests meet all the time, with whatever cluster and faults the seed draws. <c>TORC_NIGHTLY=1</c> takes many seeds.</summary>
+/// <summary>
+/// Simulates runs in which every key is hot and constantly has concurrent requests. The seed determines the cluster and
+/// the faults. <c>TORC_NIGHTLY=1</c> runs many seeds.
+/// </summary>
 public sealed class HotKeyRunTests
 {
     private static readonly int Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 60 : 1;
@@ -21,7 +24,15 @@ public sealed class HotKeyRunTests
             {
                 Faults = settings.Faults with { IntervalMeanMicros = 700_000, DurationMicrosMax = 1_500_000 },
                 Workload = settings.Workload with { Clients = 8, PipelineMax = 10, PauseMeanMicros = 40_000, KeyLifeMicros = 1_000_000 },
-                OrderedWorkload = settings.OrderedWorkload with { Families = "xxxy", StreamShare = 0, Clients = 4, PipelineMax = 6, PauseMeanMicros = 25_000, KeyLifeMicros = 250_000 },
+                OrderedWorkload = settings.OrderedWorkload with
+                {
+                    Families = "xxxy",
+                    StreamShare = 0,
+                    Clients = 4,
+                    PipelineMax = 6,
+                    PauseMeanMicros = 25_000,
+                    KeyLifeMicros = 250_000
+                },
             };
 
             RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, durationMicros: 6_000_000));

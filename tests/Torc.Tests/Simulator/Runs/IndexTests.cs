@@ -6,7 +6,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Clients query and watch while nodes fail and partitions move: answers are right, and afterwards indexes agree with their rows and watchers with the store.</summary>
+/// <summary>
+/// Simulates search queries and prefix watches while nodes fail and partitions move. Results must be correct, and at
+/// the end the indexes must match their rows, and the watchers must match the store.
+/// </summary>
 public sealed class IndexTests
 {
     private const long DurationMicros = 15_000_000;
@@ -16,7 +19,12 @@ public sealed class IndexTests
     [InlineData(2, 4, true)]
     public void Queries_miss_nothing_and_count_nothing_twice(ulong seed, int nodes, bool changes)
     {
-        var faults = new FaultOptions { Kinds = [FaultKind.Kill, FaultKind.Pause, FaultKind.CutBothWays], IntervalMeanMicros = 4_000_000, DurationMicrosMax = 3_000_000 };
+        var faults = new FaultOptions
+        {
+            Kinds = [FaultKind.Kill, FaultKind.Pause, FaultKind.CutBothWays],
+            IntervalMeanMicros = 4_000_000,
+            DurationMicrosMax = 3_000_000
+        };
         var settings = new RunSettings { Nodes = nodes, Faults = faults, Changes = changes ? ChangeOptions.Draw(new SeededRandom(seed)) : ChangeOptions.None };
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, IndexWorkload.Into(settings, new SeededRandom(seed)), DurationMicros));
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));

@@ -26,11 +26,14 @@ public sealed class LeftoverMemoryTests
         options.IsAlive.ShouldBeFalse("a static field or a pool still refers to a node of the run");
     }
 
-    /// <summary>Returns the options of the nodes, which stay reachable for as long as any node does.</summary>
+    /// <summary>
+    /// Returns a weak reference to the nodes' options, which stay reachable for as long as any node does.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference RunWithCrashes()
     {
-        // As after earlier runs, requests come from the pool. A killed node never returns those that it has taken.
+        // Fill the request pool as earlier runs would have. A killed node never returns the requests that it has
+        // rented.
         for (int request = 0; request < PooledRequests; request++)
             FreeList<Request>.Return(new Request());
         var settings = new RunSettings

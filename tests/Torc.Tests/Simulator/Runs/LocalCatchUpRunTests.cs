@@ -6,7 +6,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>The odd nodes' data center is cut off, and the other one loses a disk and then stops a node.</summary>
+/// <summary>
+/// While two data centers are partitioned from each other, one of them loses a node's disk and then stops another node,
+/// so the wiped node must catch up from its local peers.
+/// </summary>
 public sealed class LocalCatchUpRunTests
 {
     private const long Second = 1_000_000;

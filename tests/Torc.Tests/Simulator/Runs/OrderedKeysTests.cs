@@ -3,6 +3,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
+/// <summary>
+/// Tests the simulator's workload of "ordered" keys, whose histories are checked for linearizability.
+/// </summary>
 public class OrderedKeysTests
 {
     private const int OrderInvariant = 5;

@@ -11,7 +11,8 @@ public sealed class PolicyTests
     [Fact]
     public void Registers_have_one_order_and_siblings_are_kept_under_every_pair_of_faults()
     {
-        RunResult[] results = [.. Enumerable.Range(0, PolicyRuns.Pairs).Select(static seed => SimulationRun.Run(RunPlan.Draw((ulong)seed, DurationMicros, policies: true)))];
+        RunResult[] results = [.. Enumerable.Range(0, PolicyRuns.Pairs)
+            .Select(static seed => SimulationRun.Run(RunPlan.Draw((ulong)seed, DurationMicros, policies: true)))];
 
         results.Where(static result => result.Failed).Select(RunReport.Violations).ShouldBeEmpty();
         results.Sum(static result => result.Operations.GetValueOrDefault(OperationOutcome.Done)).ShouldBeGreaterThan(5_000);

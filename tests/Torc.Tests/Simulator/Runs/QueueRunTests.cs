@@ -11,6 +11,10 @@ namespace Torc.Tests.Simulator.Runs;
 
 public sealed class QueueRunTests
 {
+    /// <summary>
+    /// An envelope forwards transactions to the node that runs all transactions on a busy key. If that node does not
+    /// reply, the sender either recovers the results from the replicas or cancels the envelope.
+    /// </summary>
     [Fact]
     public void Under_faults_settlements_both_cancel_envelopes_and_recover_their_results()
     {

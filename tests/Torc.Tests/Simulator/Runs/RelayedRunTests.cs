@@ -6,7 +6,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Two data centres of three nodes, copies in both, one copy of each write between them: the same promises, fewer bytes.</summary>
+/// <summary>
+/// Simulates two data centers of three nodes each. A write crosses between them once, to a relay that forwards it
+/// locally. This must keep all guarantees and send fewer bytes than writing to each replica directly.
+/// </summary>
 public class RelayedRunTests(ITestOutputHelper output)
 {
     private const long DurationMicros = 8_000_000;
@@ -51,7 +54,17 @@ public class RelayedRunTests(ITestOutputHelper output)
         settings = settings with
         {
             Network = new(),
-            Workload = new() { Clients = 8, PauseMeanMicros = 5_000, ValueBytesMax = 4_000, ReadWeight = 0, DeleteWeight = 0, WriteIfAbsentWeight = 0, AppendWeight = 0, ExpireWeight = 0 },
+            Workload = new()
+            {
+                Clients = 8,
+                PauseMeanMicros = 5_000,
+                ValueBytesMax = 4_000,
+                ReadWeight = 0,
+                DeleteWeight = 0,
+                WriteIfAbsentWeight = 0,
+                AppendWeight = 0,
+                ExpireWeight = 0
+            },
         };
         RunResult result = SimulationRun.Run(drawn with { Settings = settings, Faults = ImmutableArray<Fault>.Empty, Clients = [.. Enumerable.Range(0, 8)] });
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));

@@ -4,7 +4,9 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>One replica of three whose disk takes 200 ms longer for everything, and clients on all three nodes. All times are simulated.</summary>
+/// <summary>
+/// Simulates three nodes with clients on each, where every disk operation of one node takes 200 ms longer.
+/// </summary>
 public sealed class SlowReplicaTests(ITestOutputHelper output)
 {
     private const long DurationMicros = 25_000_000;

@@ -4,7 +4,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Deletes are forgotten soon, while nodes fail; every delete stays done, and the replicas agree in the end.</summary>
+/// <summary>
+/// Simulates aggressive tombstone collection while nodes fail. Deleted keys must never reappear, and the replicas must
+/// converge.
+/// </summary>
 public sealed class TombstoneTests
 {
     private const long DurationMicros = 20_000_000;
@@ -34,10 +37,18 @@ public sealed class TombstoneTests
     [InlineData(6)]
     public void Hints_are_no_way_back(ulong seed) => Run(Deleting with { Nodes = 5, Sloppy = true }, seed, faults: true).ShouldBeGreaterThan(0);
 
-    /// <summary>How often a copy collected some.</summary>
+    /// <summary>Runs a simulation, and returns how many times a replica collected tombstones.</summary>
     private static long Run(RunSettings settings, ulong seed, bool faults)
     {
-        RunSettings withFaults = settings with { Faults = new FaultOptions { Kinds = Failures, IntervalMeanMicros = 3_000_000, DurationMicrosMax = 1_500_000 } };
+        RunSettings withFaults = settings with
+        {
+            Faults = new FaultOptions
+            {
+                Kinds = Failures,
+                IntervalMeanMicros = 3_000_000,
+                DurationMicrosMax = 1_500_000
+            }
+        };
         RunPlan drawn = RunPlan.Draw(seed, DurationMicros);
         RunSettings used = faults ? withFaults : settings;
         RunResult result = SimulationRun.Run(drawn with

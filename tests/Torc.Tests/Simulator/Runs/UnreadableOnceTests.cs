@@ -5,7 +5,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Disks that fail to read now and then, and replicas that write the keys again meanwhile: afterwards all replicas are the same, without a restart.</summary>
+/// <summary>
+/// Simulates transient disk read errors on keys that are being overwritten. All replicas must converge without a
+/// restart.
+/// </summary>
 public sealed class UnreadableOnceTests
 {
     private const long DurationMicros = 12_000_000;

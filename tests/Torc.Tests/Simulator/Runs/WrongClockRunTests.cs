@@ -3,7 +3,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>One node's clock is an hour off, and clients on all three let keys expire: as if it were right.</summary>
+/// <summary>
+/// One of three nodes has a clock that is an hour off, and clients set TTLs through every node. Keys must expire as if
+/// all clocks were correct.
+/// </summary>
 public sealed class WrongClockRunTests
 {
     private const long DurationMicros = 10_000_000;

@@ -3,6 +3,10 @@ using Torc.Simulator.Transactions;
 
 namespace Torc.Tests.Simulator.Transactions;
 
+/// <summary>
+/// Tests the simulator's serializability checker. Commands and replies are separated by semicolons, "-" means nil or an
+/// empty list, and EXPECT stands for WATCH with the value that was read.
+/// </summary>
 public sealed class TransactionCheckerTests
 {
     private const string Group = "u1.0", Read = "GET a;GET b;GET c";

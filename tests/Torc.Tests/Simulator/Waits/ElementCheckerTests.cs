@@ -53,5 +53,6 @@ public sealed class ElementCheckerTests
 
     private void Push(string element, string list) => _calls.Add(new ListCall(0, [list], 0) { Pushed = element, Outcome = OperationOutcome.Done });
 
-    private void Take(string element, params string[] lists) => _calls.Add(new ListCall(0, lists, 0) { Taken = (lists[0], element), Outcome = OperationOutcome.Done });
+    private void Take(string element, params string[] lists) =>
+        _calls.Add(new ListCall(0, lists, 0) { Taken = (lists[0], element), Outcome = OperationOutcome.Done });
 }

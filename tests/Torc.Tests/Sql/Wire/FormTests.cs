@@ -7,7 +7,7 @@ using Torc.Sql.Wire;
 
 namespace Torc.Tests.Sql.Wire;
 
-/// <summary>Values in binary, and lines of COPY.</summary>
+/// <summary>Tests PostgreSQL's binary value format, and the text and CSV formats of COPY.</summary>
 public sealed class FormTests
 {
     [Theory]
@@ -50,7 +50,8 @@ public sealed class FormTests
             foreach (int length in new[] { 0, 1, 2, 4, 8, 10, 16 })
             {
                 byte[] bytes = random.GetItems<byte>([0, 0, 1, 0x7f, 0xff], length);
-                (Record.Exception(() => TextForm.Format(BinaryForm.Read(bytes, type), type)) is null or SqlException).ShouldBeTrue($"{type} {Convert.ToHexString(bytes)}");
+                (Record.Exception(() => TextForm.Format(BinaryForm.Read(bytes, type), type)) is null or SqlException)
+                    .ShouldBeTrue($"{type} {Convert.ToHexString(bytes)}");
             }
         }
     }
@@ -70,15 +71,19 @@ public sealed class FormTests
     [Theory]
     [InlineData("format=text", "\\101\\x42\\q\t\\N\r\n\\.\nnot read", "ABq|null")]
     [InlineData("format=csv header=true", "x,y\r\na\"b,\"c,\"\"\"\"", "ab,c|\"")]
-    public void COPY_reads_what_others_write(string options, string text, string row) => string.Join('|', Read(options, text).Single().Select(static field => field ?? "null")).ShouldBe(row);
+    public void COPY_reads_what_others_write(string options, string text, string row) =>
+        string.Join('|', Read(options, text).Single().Select(static field => field ?? "null")).ShouldBe(row);
 
     [Theory]
     [InlineData("a\n", "missing data")]
     [InlineData("a,b,\n", "extra data")]
     [InlineData("a,\"b\n", "unterminated")]
-    public void COPY_refuses_a_line_of_another_shape(string text, string error) => Should.Throw<SqlException>(() => Read("format=csv", text)).Message.ShouldStartWith(error);
+    public void COPY_refuses_a_line_of_another_shape(string text, string error) =>
+        Should.Throw<SqlException>(() => Read("format=csv", text)).Message.ShouldStartWith(error);
 
-    private static CopyFormat Format(string options) => CopyFormat.Of([.. options.Split(' ').Select(static option => new Option(0, option.Split('=')[0], option.Split('=')[1]))]);
+    private static CopyFormat Format(string options) => CopyFormat.Of(
+        [.. options.Split(' ').Select(static option =>
+        new Option(0, option.Split('=')[0], option.Split('=')[1]))]);
 
     private static List<string?[]> Read(string options, string text)
     {

@@ -6,6 +6,10 @@ using static Torc.Tests.Sql.Wire.PostgresTalk;
 
 namespace Torc.Tests.Sql.Wire;
 
+/// <summary>
+/// Tests the PostgreSQL wire protocol. Expected replies list each message by its type letter, with selected fields in
+/// parentheses.
+/// </summary>
 public sealed class PostgresSessionTests : IDisposable
 {
     private const short None = 0, One = 1;
@@ -47,7 +51,9 @@ public sealed class PostgresSessionTests : IDisposable
     public void A_portal_gives_its_rows_in_pieces_until_its_transaction_ends()
     {
         _talk.Query("BEGIN");
-        _talk.Say(Message('P', "", "SELECT * FROM generate_series(1, 3)", None), Bind("p"), Bind("q"), Message('E', "p", 2), Message('E', "q", 1), Sync).ShouldBe("1 2 2 D(1) D(2) s D(1) s Z(T)");
+        _talk.Say(
+            Message('P', "", "SELECT * FROM generate_series(1, 3)", None), Bind("p"), Bind("q"),
+            Message('E', "p", 2), Message('E', "q", 1), Sync).ShouldBe("1 2 2 D(1) D(2) s D(1) s Z(T)");
         _talk.Say(Message('E', "p", 2), Message('E', "p", 2), Sync).ShouldBe("D(3) C(SELECT 3) C(SELECT 0) Z(T)");
         _talk.Query("COMMIT");
         _talk.Say(Message('E', "q", 1), Sync).ShouldBe("E(34000) Z(I)");
@@ -66,7 +72,13 @@ public sealed class PostgresSessionTests : IDisposable
     public void A_message_that_is_cut_short_is_an_error_and_the_session_goes_on()
     {
         _talk.Say(Message('P', "", "SELECT $1::int", None), Sync);
-        foreach (byte[] whole in new[] { Message('P', "s", "SELECT $1", One, 23), Message('B', "", "", One, One, One, 4, 7, None), Message('D', 'S', ""), Message('E', "", 0) })
+        foreach (byte[] whole in new[]
+        {
+            Message('P', "s", "SELECT $1", One, 23),
+            Message('B', "", "", One, One, One, 4, 7, None),
+            Message('D', 'S', ""),
+            Message('E', "", 0)
+        })
         {
             for (int end = 5; end < whole.Length; end++)
                 _talk.Say(Message((char)whole[0], whole[5..end]), Sync).ShouldMatch(@"^E\((08P01|34000)\) Z\(I\)$");
@@ -79,7 +91,8 @@ public sealed class PostgresSessionTests : IDisposable
     [InlineData("5100000003", "E(08P01)")]
     [InlineData("517FFFFFFF", "E(54000)")]
     [InlineData("5800000004", "")]
-    public void A_head_that_cannot_be_or_Terminate_ends_the_session(string head, string answer) => (_talk.Say(Convert.FromHexString(head)), _talk.IsOver).ShouldBe((answer, true));
+    public void A_head_that_cannot_be_or_Terminate_ends_the_session(string head, string answer) =>
+        (_talk.Say(Convert.FromHexString(head)), _talk.IsOver).ShouldBe((answer, true));
 
     [Theory]
     [InlineData('Q', "E(54000) Z(I) Z(I)")]
@@ -127,9 +140,12 @@ public sealed class PostgresSessionTests : IDisposable
     {
         using var host = new PostgresTalk { Limits = new SqlLimits { MemoryBytesMax = 10_000 } };
         using var sql = new RespSql(host);
-        string Run(params string[] words) => Encoding.UTF8.GetString(sql.Run([.. words.Select(Encoding.UTF8.GetBytes)], RespProtocol.Resp3)).Replace("\r\n", " ", StringComparison.Ordinal);
+        string Run(params string[] words) =>
+            Encoding.UTF8.GetString(sql.Run([.. words.Select(Encoding.UTF8.GetBytes)], RespProtocol.Resp3))
+            .Replace("\r\n", " ", StringComparison.Ordinal);
 
-        Run("SELECT $1 + 1 a, true b", "2").ShouldBe("%5 $7 columns *2 $1 a $1 b $5 types *2 $7 integer $7 boolean $4 rows *1 *2 :3 #t $4 done $8 SELECT 1 $7 notices *0 ");
+        Run("SELECT $1 + 1 a, true b", "2").ShouldBe(
+            "%5 $7 columns *2 $1 a $1 b $5 types *2 $7 integer $7 boolean $4 rows *1 *2 :3 #t $4 done $8 SELECT 1 $7 notices *0 ");
         Run("SELECT nope").ShouldMatch(@"^-ERR column .* \(SQLSTATE 42703, position 8\)");
         Run("SELECT 1", "2").ShouldContain("42P02");
         Run("COPY t FROM STDIN").ShouldContain("sql-port");

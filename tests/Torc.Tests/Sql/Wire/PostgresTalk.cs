@@ -6,7 +6,10 @@ using Torc.Sql.Wire;
 
 namespace Torc.Tests.Sql.Wire;
 
-/// <summary>A session whose store has no tables, and whose answers are written as words.</summary>
+/// <summary>
+/// Drives a PostgreSQL protocol session in memory, by default on a store without tables. It renders each reply message
+/// as its type letter with selected fields, for example "T D(1) C(SELECT 1) Z(I)".
+/// </summary>
 internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 {
     private readonly PostgresSession _session;
@@ -27,7 +30,7 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public SqlLimits Limits { get; init; } = new();
 
-    /// <summary>Answers the commands instead of the empty store.</summary>
+    /// <summary>If set, runs the session's Redis commands in place of the empty store.</summary>
     public ISqlHost? Store { get; init; }
 
     public string User => "ann";
@@ -42,7 +45,7 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public static byte[] Message(char kind, params object[] fields) => [(byte)kind, .. Fields([Fields(fields).Length + 4]), .. Fields(fields)];
 
-    /// <summary>The answers to bytes, each of which pieces comes by itself.</summary>
+    /// <summary>Delivers each byte array as a separate read, and returns the rendered replies.</summary>
     public string Say(params byte[][] pieces)
     {
         foreach (byte[] piece in pieces)
@@ -119,7 +122,9 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
         for (int place = 0; place < values.Length; place++)
         {
             int number = reader.Int32();
-            values[place] = kind == 't' ? $"{number}" : number < 0 ? "null" : reader.Take(number) is var bytes && bytes is [0, ..] ? Convert.ToHexString(bytes) : Encoding.UTF8.GetString(bytes);
+            values[place] = kind == 't' ? $"{number}" : number < 0 ? "null"
+                : reader.Take(number) is var bytes && bytes is [0, ..] ? Convert.ToHexString(bytes)
+                : Encoding.UTF8.GetString(bytes);
         }
         return values;
     }

@@ -3,6 +3,7 @@ using Torc.Storage.Directory;
 
 namespace Torc.Tests.Storage.Directory;
 
+/// <summary>Tests the cache of key directory entries that prefetching has located.</summary>
 public sealed unsafe class ArrivedEntriesTests
 {
     [Fact]

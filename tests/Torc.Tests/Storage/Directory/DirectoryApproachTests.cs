@@ -35,7 +35,7 @@ public sealed unsafe class DirectoryApproachTests
         ulong* found = null;
         while (way.IsUnderWay)
         {
-            isFound.ShouldBeFalse(context); // it ends with the match
+            isFound.ShouldBeFalse(context); // A prefetch must stop at its first match.
             isFound = way.Advance(arena, out found);
         }
         isFound.ShouldBe(isExpected, context);

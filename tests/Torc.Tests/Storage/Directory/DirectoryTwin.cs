@@ -3,7 +3,10 @@ using Torc.Storage.Directory;
 
 namespace Torc.Tests.Storage.Directory;
 
-/// <summary>A dumb twin of a key directory, which also plays the log: it knows the hash of every address, unless told to be cold.</summary>
+/// <summary>
+/// A naive reference model of a key directory, the index from key hashes to log addresses. It also stands in for the
+/// log by returning the hash of the record at an address, unless that record is cold (only on disk).
+/// </summary>
 internal sealed class DirectoryTwin : IHashSource
 {
     private readonly Dictionary<long, ulong> _hashes = [];
@@ -12,7 +15,7 @@ internal sealed class DirectoryTwin : IHashSource
 
     public int Count => _addresses.Count;
 
-    /// <summary>Decides which records are not in memory; none by default.</summary>
+    /// <summary>Decides which records are not in memory. By default, all records are in memory.</summary>
     public Func<long, bool> IsCold { get; set; } = _ => false;
 
     public long Asked { get; private set; }
@@ -58,7 +61,10 @@ internal sealed class DirectoryTwin : IHashSource
         }
     }
 
-    /// <summary>Every entry is found, as a candidate and exactly; a whole scan visits each once; the counts agree.</summary>
+    /// <summary>
+    /// Asserts that the counts match, that every entry is found by both exact and candidate lookups, and that a full
+    /// scan visits each entry once.
+    /// </summary>
     public void ShouldEqual(KeyDirectory directory, string context)
     {
         directory.Count.ShouldBe(Count, context);

@@ -5,7 +5,10 @@ namespace Torc.Tests.Storage.Directory;
 
 public sealed class KeyDirectoryMemoryTests
 {
-    /// <summary>What the design allows on average, everything counted: buckets, branches, sheet headers and holes of the arena.</summary>
+    /// <summary>
+    /// The design target for the average memory per key, including buckets, tree branches, allocator headers and arena
+    /// fragmentation.
+    /// </summary>
     private const double BytesPerKeyMax = 14;
 
     [Fact]
@@ -16,7 +19,7 @@ public sealed class KeyDirectoryMemoryTests
         using var arena = new BucketArena(1L << 32);
         var none = new NoHashes();
         KeyDirectory[] directories = Enumerable.Range(0, 64).Select(_ => new KeyDirectory(arena, none)).ToArray();
-        const long chunk = 2 << 20; // what may be mapped ahead of use
+        const long chunk = 2 << 20; // The arena may map this much memory ahead of use.
         for (int key = 1; key <= 1_000_000; key++)
         {
             directories[random.Below(64)].Insert(random.Next(), key);
@@ -73,7 +76,7 @@ public sealed class KeyDirectoryMemoryTests
         using var arena = new BucketArena(1L << 32);
         var hashes = new HashesByAddress();
         using var directory = new KeyDirectory(arena, hashes);
-        // A thousand groups, each of which shares 44 bits and is too large for one region.
+        // Insert a thousand groups of hashes. Each group shares its top 44 bits and is large enough to force a split.
         for (int group = 0; group < 1_000; group++)
         {
             ulong prefix = random.Next() << 20;
@@ -95,7 +98,7 @@ public sealed class KeyDirectoryMemoryTests
         using var directory = new KeyDirectory(arena, hashes);
         for (int key = 0; key < 120_000; key++)
             hashes.Add(random.Next());
-        Exercise(directory, hashes, 0, 20_000); // compiles everything and maps the first chunks
+        Exercise(directory, hashes, 0, 20_000); // Warm up the JIT compiler and map the arena's first chunks.
         int from = 20_000;
         long found = 0;
         Allocations.Least(() =>
@@ -141,7 +144,9 @@ public sealed class KeyDirectoryMemoryTests
         public void Visit(long address) => Visits++;
     }
 
-    /// <summary>Every record is cold: directories of this size never need one.</summary>
+    /// <summary>
+    /// Reports every record as not in memory. Directories of this size never need to read a full hash from a record.
+    /// </summary>
     private sealed class NoHashes : IHashSource
     {
         public bool TryHashOf(long address, out ulong hash)

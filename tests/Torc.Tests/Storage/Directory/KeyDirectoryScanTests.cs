@@ -53,9 +53,11 @@ public sealed class KeyDirectoryScanTests
                 if (InRange(twin.HashOf(address), from, end))
                     sink.Addresses.Contains(address).ShouldBeTrue(context);
             }
-            // A tag places an entry within 2^40 hashes of the range or better.
+            // An entry stores only part of its hash, so the scan may include entries up to 2^40 outside the range.
             foreach (long address in sink.Addresses)
-                InRange(twin.HashOf(address), from - Math.Min(from, 1UL << 40), end == 0 || end + (1UL << 40) < end ? 0 : end + (1UL << 40)).ShouldBeTrue(context);
+                InRange(
+                    twin.HashOf(address), from - Math.Min(from, 1UL << 40),
+                    end == 0 || end + (1UL << 40) < end ? 0 : end + (1UL << 40)).ShouldBeTrue(context);
         }
         directory.Dispose();
         arena.Dispose();

@@ -106,7 +106,8 @@ public sealed class KeyDirectoryTests
     [Fact]
     public void Splits_wait_for_cold_records_and_are_caught_up_with_when_they_are_warm()
     {
-        // Hashes that agree in more bits than a tag holds: no split is possible without the records.
+        // An entry stores only a part of its hash, the tag. These hashes share more bits than a tag holds, so a split
+        // needs the full hashes from the records.
         const ulong seed = 8;
         var random = new SeededRandom(seed);
         var twin = new DirectoryTwin { IsCold = _ => true };

@@ -3,9 +3,12 @@ using Torc.Storage.Edits;
 
 namespace Torc.Tests.Storage.Edits;
 
+/// <summary>
+/// Tests the encoding of edits, the log records that store a row as a delta against its previous version.
+/// </summary>
 public sealed class EditCodecTests : IDisposable
 {
-    /// <summary>With the length of the new row.</summary>
+    /// <summary>The size of an edit's header, including the length of the new row.</summary>
     private const int HeadBytes = EditCodec.HeaderBytes + 4;
 
     private readonly ByteWriter _edit = new(), _after = new();
@@ -82,7 +85,8 @@ public sealed class EditCodecTests : IDisposable
         {
             byte[] wrong = [.. edit];
             wrong[HeadBytes + random.Below(wrong.Length - HeadBytes)] = (byte)random.Below(256);
-            EditCodec.TryApply(before.AsSpan(0, random.Below(before.Length)), wrong, _after); // whatever it gives, it ends
+            // Any result is acceptable, as long as the call returns.
+            EditCodec.TryApply(before.AsSpan(0, random.Below(before.Length)), wrong, _after);
         }
     }
 
@@ -92,7 +96,9 @@ public sealed class EditCodecTests : IDisposable
         _after.Dispose();
     }
 
-    /// <summary>Few different letters, so that what looks alike often is not.</summary>
+    /// <summary>
+    /// Generates random bytes, sometimes from a two-letter alphabet so that the encoder finds many accidental matches.
+    /// </summary>
     private static byte[] Draw(SeededRandom random, int length)
     {
         byte[] bytes = new byte[length];

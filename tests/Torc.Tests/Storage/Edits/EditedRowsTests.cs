@@ -4,7 +4,7 @@ using Torc.Tests.Storage.Large;
 
 namespace Torc.Tests.Storage.Edits;
 
-/// <summary>Rows that are in the log as a put and what differs since.</summary>
+/// <summary>Tests rows that the log stores as one full record followed by edits (deltas).</summary>
 public sealed class EditedRowsTests : IDisposable
 {
     private static readonly Name Large = new(0, 0, "large");
@@ -43,7 +43,7 @@ public sealed class EditedRowsTests : IDisposable
         _harness.Get(Large).ShouldBe(changed);
     }
 
-    /// <summary>The first edit no longer fits into the segment of the put that it builds on.</summary>
+    /// <summary>The segment with the full record has no space left for the first edit.</summary>
     [Fact]
     public void A_segment_stays_when_the_edit_that_needs_it_is_in_the_next_one()
     {
@@ -91,7 +91,10 @@ public sealed class EditedRowsTests : IDisposable
         _harness.Store.Statistics.EditsTotal.ShouldBeGreaterThan(100);
     }
 
-    /// <summary>Compaction takes several steps, and a large row of the segment may be edited between any two of them. Others are edited only while they are in the newest segments.</summary>
+    /// <summary>
+    /// Compaction takes several steps, and a large row in the segment may be edited between any two of them. Ordinary
+    /// rows get edits only while they are in the newest segments.
+    /// </summary>
     [Fact]
     public void A_segment_of_which_a_row_is_edited_while_it_is_compacted_stays()
     {

@@ -6,7 +6,10 @@ using Torc.Storage.Segments;
 
 namespace Torc.Tests.Storage.Eviction;
 
-/// <summary>Under a memory limit, the memory for dead marks must not grow with the log.</summary>
+/// <summary>
+/// A segment marks its overwritten (dead) records in memory, so that compaction can skip them. Under a memory limit,
+/// the memory for these marks must not grow with the log.
+/// </summary>
 public sealed class DeadMarkTests : IKeyOwner
 {
     private const int SegmentBytes = 16 << 10;

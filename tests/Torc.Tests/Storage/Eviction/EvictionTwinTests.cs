@@ -5,7 +5,10 @@ using Torc.Storage.Eviction;
 
 namespace Torc.Tests.Storage.Eviction;
 
-/// <summary>A store whose limit and rule change all the time, beside a dictionary: only keys are gone of which their owner was asked.</summary>
+/// <summary>
+/// Compares a store with a dictionary while the memory limit and the eviction policy keep changing. A key may disappear
+/// only through the <see cref="IKeyOwner.TryEvict"/> callback.
+/// </summary>
 public sealed class EvictionTwinTests : IKeyOwner
 {
     private const int Keyspaces = 2, Partitions = 3;
@@ -23,7 +26,9 @@ public sealed class EvictionTwinTests : IKeyOwner
     [InlineData(StorageMode.Log, 8 << 20, 4)]
     public void Nothing_else_is_lost_or_changed(StorageMode mode, int segmentBytes, ulong seed)
     {
-        using StoreHarness harness = _harness = new StoreHarness(new CrashableDisk(), StoreHarness.Small(segmentBytes) with { Mode = mode, Durability = Durability.OperatingSystem });
+        using StoreHarness harness = _harness = new StoreHarness(
+            new CrashableDisk(),
+            StoreHarness.Small(segmentBytes) with { Mode = mode, Durability = Durability.OperatingSystem });
         _random = new SeededRandom(seed);
         for (int step = 0; step < 30_000; step++)
         {
@@ -45,7 +50,7 @@ public sealed class EvictionTwinTests : IKeyOwner
 
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row) => 1 + (long)(version.Low % 1_000);
 
-    /// <summary>Some keys have to stay, and some leave a delete.</summary>
+    /// <summary>Evicts the key, but occasionally refuses or leaves a tombstone, as a node may.</summary>
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
         var name = new Name(key.Keyspace, key.Partition, StoreHarness.Text(key.Key));
@@ -53,7 +58,9 @@ public sealed class EvictionTwinTests : IKeyOwner
         (name.Keyspace, _rule.Order == EvictionOrder.Never, row.Flags == RecordFlags.Tombstone).ShouldBe(((byte)0, false, false));
         (row.Flags == RecordFlags.HasDeadline || !_rule.NeedsDeadline).ShouldBeTrue();
         bool leavesDelete = _random.Chance(0.05);
-        if (_random.Chance(0.05) || (leavesDelete ? _harness.Store.Put(key, RecordFlags.Tombstone, row.Version, []) : _harness.Store.Forget(key)) != PutOutcome.Done)
+        if (_random.Chance(0.05) || (leavesDelete
+            ? _harness.Store.Put(key, RecordFlags.Tombstone, row.Version, [])
+            : _harness.Store.Forget(key)) != PutOutcome.Done)
             return false;
         if (leavesDelete)
             _twin[name] = new Row(RecordFlags.Tombstone, row.Version, "");
@@ -88,7 +95,9 @@ public sealed class EvictionTwinTests : IKeyOwner
         }
         _harness.Get(name).ShouldBe(_twin.GetValueOrDefault(name));
         _harness.Store.Cache.CountUse(StableHash.Hash64(StoreHarness.Bytes(name.Key)));
-        var row = new Row(_random.Chance(0.8) ? RecordFlags.HasDeadline : RecordFlags.None, (UInt128)(step + 1), new string((char)('a' + (step % 3)), _random.Below(1_200)));
+        var row = new Row(
+            _random.Chance(0.8) ? RecordFlags.HasDeadline : RecordFlags.None, (UInt128)(step + 1),
+            new string((char)('a' + (step % 3)), _random.Below(1_200)));
         if (_random.Chance(0.7) && _harness.TryPut(name, row) == PutOutcome.Done)
             _twin[name] = row;
     }

@@ -4,12 +4,14 @@ using Torc.Storage;
 
 namespace Torc.Tests.Storage.Large;
 
-/// <summary>Large rows on a disk that is full: their edits keep segments that compaction would free.</summary>
+/// <summary>
+/// Tests large rows on a full disk. Their edits (delta records) pin segments that compaction could otherwise free.
+/// </summary>
 public sealed class FullDiskTests
 {
     private const int Rows = 40, RowBytes = 1_000, SegmentBytes = 4096;
 
-    /// <summary>The rows fill many segments, and each has edits in most of them.</summary>
+    /// <summary>The large rows fill many segments, and each row has edits in most of those segments.</summary>
     [Fact]
     public void It_heals_when_deletes_make_room()
     {
@@ -38,7 +40,7 @@ public sealed class FullDiskTests
 
         for (int gone = 0; gone < small; gone++)
         {
-            // A delete may have to wait for compaction, never for an operator.
+            // A delete may have to wait for compaction, but must succeed without an operator adding space.
             for (int attempts = 0; harness.TryPut(new Name(0, 0, $"small{gone}"), new Row(RecordFlags.Tombstone, 2, "")) != PutOutcome.Done; attempts++)
             {
                 attempts.ShouldBeLessThan(20);

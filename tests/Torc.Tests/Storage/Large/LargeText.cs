@@ -4,7 +4,10 @@ using Torc.Storage.Large;
 
 namespace Torc.Tests.Storage.Large;
 
-/// <summary>Any row of some length, as one that its owner keeps.</summary>
+/// <summary>
+/// A minimal <see cref="ILargeRow"/> for tests. It keeps the row in a byte array outside the log, and updates it by
+/// applying deltas.
+/// </summary>
 internal sealed class LargeText(byte[] bytes) : ILargeRow
 {
     private const int SummaryBytes = 5;
@@ -21,7 +24,7 @@ internal sealed class LargeText(byte[] bytes) : ILargeRow
 
     public void Rest()
     {
-        // It keeps nothing for readers.
+        // There is no read cache to release.
     }
 
     public bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference) => TryMake(difference, out _);

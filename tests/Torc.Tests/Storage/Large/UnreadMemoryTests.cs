@@ -4,7 +4,10 @@ using Torc.Storage.Segments;
 
 namespace Torc.Tests.Storage.Large;
 
-/// <summary>Memory of log that only recovery reads: whole large rows, and their edits.</summary>
+/// <summary>
+/// Large rows are kept outside the log, so requests never read their log records, and the store releases the memory of
+/// those records. A released range within a segment is called a void.
+/// </summary>
 public sealed class UnreadMemoryTests
 {
     private const int SegmentBytes = 64 << 10, RowBytes = 12_000;
@@ -21,11 +24,13 @@ public sealed class UnreadMemoryTests
 
         StoreStatistics statistics = harness.Store.Statistics;
         statistics.Segments.ShouldBeGreaterThan(4);
-        statistics.SegmentsResident.ShouldBeLessThanOrEqualTo(2, "the active one and the next");
+        statistics.SegmentsResident.ShouldBeLessThanOrEqualTo(2, "only the active and the next segment");
         harness.Get(Large)!.Version.ShouldBe((UInt128)3_500);
     }
 
-    /// <summary>Records that live lie between voids. They can be read, copied and evicted, and found again.</summary>
+    /// <summary>
+    /// Live records between released ranges must remain readable through compaction, eviction and restarts.
+    /// </summary>
     [Fact]
     public void What_lives_between_voids_stays()
     {
@@ -67,16 +72,20 @@ public sealed class UnreadMemoryTests
 
     private static StoreHarness Make()
     {
-        var harness = new StoreHarness(new CrashableDisk(), StoreHarness.Small(SegmentBytes) with { LargeRows = new LargeText.Maker(), ResidentBytesMax = 20 * SegmentBytes });
+        var harness = new StoreHarness(
+            new CrashableDisk(), StoreHarness.Small(SegmentBytes)
+            with { LargeRows = new LargeText.Maker(), ResidentBytesMax = 20 * SegmentBytes });
         harness.Put(Large, new Row(RecordFlags.None, 1, new string('r', RowBytes)));
         harness.Enlarge(Large);
         return harness;
     }
 
-    /// <summary>Changes a byte at a time, up to a version.</summary>
+    /// <summary>Applies one small edit per version until the large row reaches <paramref name="version"/>.</summary>
     private static void Edit(StoreHarness harness, int version)
     {
         for (var next = (int)harness.Get(Large)!.Version + 1; next <= version; next++)
-            harness.Put(Large, new Row(RecordFlags.None, (UInt128)next, string.Concat(new string('r', next % RowBytes), "e", new string('r', RowBytes - 1 - (next % RowBytes)))));
+            harness.Put(Large, new Row(
+                RecordFlags.None, (UInt128)next,
+                string.Concat(new string('r', next % RowBytes), "e", new string('r', RowBytes - 1 - (next % RowBytes)))));
     }
 }

@@ -10,17 +10,20 @@ using Torc.Storage.Segments;
 
 namespace Torc.Tests.Storage.Recovery;
 
-/// <summary>Many records of few hashes, replayed into directories and into a dictionary by key.</summary>
+/// <summary>
+/// Rebuilds key directories from log records, as recovery does, and compares them with a dictionary. Short hashes force
+/// collisions.
+/// </summary>
 public sealed class DirectoryReplayTests
 {
     private const ulong LogId = 7;
     private const int SegmentBytes = 1 << 20;
 
     [Theory]
-    [InlineData(1_000, 1_000, 64)] // nearly every key once
-    [InlineData(3_000, 40, 64)] // keys written often
-    [InlineData(3_000, 40, 2)] // keys that differ and share their hash
-    [InlineData(3_000, 5, 0)] // all share one
+    [InlineData(1_000, 1_000, 64)] // Most keys are written once.
+    [InlineData(3_000, 40, 64)] // Keys are overwritten often.
+    [InlineData(3_000, 40, 2)] // Many keys share a hash.
+    [InlineData(3_000, 5, 0)] // All keys share one hash.
     public void The_last_record_of_each_key_survives(int records, int keys, int hashBits)
     {
         for (ulong seed = 1; seed <= 5; seed++)
@@ -77,7 +80,9 @@ public sealed class DirectoryReplayTests
             bool isForget = random.Chance(0.1), isDrop = random.Chance(0.002);
             RecordKind kind = isDrop ? RecordKind.Drop : isForget ? RecordKind.Forget : RecordKind.Put;
             byte[] name = isDrop ? [] : StoreHarness.Bytes(key);
-            var header = new RecordHeader(kind, RecordFlags.None, 0, partition, (UInt128)(ulong)(segment.Base + offset), name.Length, isDrop || isForget ? 0 : random.Below(50));
+            var header = new RecordHeader(
+                kind, RecordFlags.None, 0, partition, (UInt128)(ulong)(segment.Base + offset), name.Length,
+                isDrop || isForget ? 0 : random.Below(50));
             byte[] record = new byte[header.Size];
             RecordCodec.Write(record, header, name, new byte[header.RowLength]);
             builder.Add(offset, record, header);
@@ -92,7 +97,9 @@ public sealed class DirectoryReplayTests
         return builder.Build(LogId, segment.Sequence, SegmentBytes, offset);
     }
 
-    /// <summary>The same index as if the hash function were a bad one.</summary>
+    /// <summary>
+    /// Copies an index with its hashes cut to <paramref name="hashBits"/> bits, to simulate a poor hash function.
+    /// </summary>
     private static SegmentIndex WithHashes(SegmentIndex index, long sequence, int hashBits)
     {
         var file = new NativeBuffer(index.File.Length);

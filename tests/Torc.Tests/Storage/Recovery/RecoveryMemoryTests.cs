@@ -7,7 +7,10 @@ using Torc.Storage.Memory;
 
 namespace Torc.Tests.Storage.Recovery;
 
-/// <summary>Recovery and hint files need a bounded amount of memory, however many records the log has.</summary>
+/// <summary>
+/// Recovery and the writing of hint files (per-segment key indexes) must use a bounded amount of memory, however many
+/// records the log has.
+/// </summary>
 public sealed class RecoveryMemoryTests
 {
     private const int Partitions = 16;

@@ -15,15 +15,25 @@ public sealed class ClientTlsOptionsTests
     [InlineData("--cert mine", "TORC_TLS_CERT_FILE=node TORC_TLS_KEY_FILE=key", "--tls --cert mine")]
     public void Options_count_before_the_variables_of_a_node(string options, string variables, string? typed)
     {
-        Dictionary<string, string> known = variables.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static text => text.Split('=')).ToDictionary(static pair => pair[0], static pair => pair[1]);
+        Dictionary<string, string> known = variables.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static text => text.Split('='))
+            .ToDictionary(static pair => pair[0], static pair => pair[1]);
         ClientTlsOptions wish = ShellOptions.Read(options.Split(' ', StringSplitOptions.RemoveEmptyEntries), known.GetValueOrDefault).Tls;
         (wish.IsAsked ? wish.Typed : null).ShouldBe(typed);
     }
 
     [Fact]
     public void Its_variables_are_those_of_the_settings() =>
-        new[] { ClientTlsOptions.ModeVariable, ClientTlsOptions.ClientsVariable, ClientTlsOptions.HttpVariable, ClientTlsOptions.AuthoritiesVariable, ClientTlsOptions.CertificateVariable, ClientTlsOptions.KeyVariable }.ShouldBe(
-            new Setting[] { TlsSettings.Mode, TlsSettings.Clients, TlsSettings.Http, TlsSettings.AuthorityFile, TlsSettings.CertificateFile, TlsSettings.KeyFile }.Select(static setting => setting.EnvironmentName));
+        new[]
+        {
+            ClientTlsOptions.ModeVariable, ClientTlsOptions.ClientsVariable, ClientTlsOptions.HttpVariable,
+            ClientTlsOptions.AuthoritiesVariable, ClientTlsOptions.CertificateVariable, ClientTlsOptions.KeyVariable
+        }.ShouldBe(
+            new Setting[]
+            {
+                TlsSettings.Mode, TlsSettings.Clients, TlsSettings.Http,
+                TlsSettings.AuthorityFile, TlsSettings.CertificateFile, TlsSettings.KeyFile
+            }.Select(static setting => setting.EnvironmentName));
 
     [Theory]
     [InlineData("--cacert /no/such.crt", "--cacert: /no/such.crt does not exist")]

@@ -2,7 +2,10 @@ using Torc.Server.Cli.Client;
 
 namespace Torc.Tests.Server.Cli.Client;
 
-/// <summary>The commands that change a cluster beside a node that says what a test wants it to say, one answer for each question.</summary>
+/// <summary>
+/// Tests the CLI's connection and topology change commands against a fake node that sends one scripted reply per
+/// request.
+/// </summary>
 public sealed class ClusterChangeTests
 {
     [Fact]
@@ -38,13 +41,15 @@ public sealed class ClusterChangeTests
         await server.Served;
     }
 
-    /// <summary>Its HTTP door tells the way to the other.</summary>
+    /// <summary>The client looks up the node's RESP address through the HTTP API.</summary>
     [Fact]
     public async Task The_other_address_of_a_node_will_do()
     {
         var clients = new ScriptedServer(["+PONG\r\n"]);
         string node = $$"""{"id":0,"state":"up","peerAddress":"a:1","respAddress":"0.0.0.0:{{clients.Address.Port}}","httpAddress":"a:2","dataCentre":"","rack":"","weight":1}""";
-        var http = new ScriptedServer(["HTTP/1.1 400 Bad Request\r\n\r\n"], [$"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {node.Length}\r\n\r\n{node}"]);
+        var http = new ScriptedServer(
+            ["HTTP/1.1 400 Bad Request\r\n\r\n"],
+            [$"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {node.Length}\r\n\r\n{node}"]);
         using NodeConnection connection = NodeConnection.Open($"{http.Address}", NodeAccess.Plain);
         await clients.Served;
         await http.Served;

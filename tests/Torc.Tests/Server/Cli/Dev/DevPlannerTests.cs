@@ -115,7 +115,9 @@ public sealed class DevPlannerTests
     public void A_port_that_another_kind_wants_is_no_way_out()
     {
         Dictionary<string, string> given = new() { ["port"] = "7000", ["peer-port"] = "7003", ["http-port"] = "7006" };
-        DevPorts ports = DevPorts.Wanted([0, 1, 2], SettingSources.Read(given, new Dictionary<string, string>(), null)).Free(static port => port != 7001, out _);
+        DevPorts ports = DevPorts
+            .Wanted([0, 1, 2], SettingSources.Read(given, new Dictionary<string, string>(), null))
+            .Free(static port => port != 7001, out _);
 
         ports.All.Distinct().Count().ShouldBe(12);
         Enumerable.Range(0, 3).Select(node => ports[SettingTable.Port, node]).ShouldBe([7000, 7002, 7009]);
@@ -125,7 +127,7 @@ public sealed class DevPlannerTests
     public void A_cluster_comes_back_with_the_nodes_that_joined_it()
     {
         var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 2, 3], [3], 4);
-        DevStart.NodesOf(null, data).ShouldBe([0, 1, 2, 3], "the directory of node 1 was deleted; the others fill it");
+        DevStart.NodesOf(null, data).ShouldBe([0, 1, 2, 3], "node 1 lost its directory and catches up from its peers");
         DevStart.NodesOf(3, data).ShouldBe([0, 1, 2]);
         Should.Throw<SettingException>(() => DevStart.NodesOf(5, data)).Message.ShouldContain("has a cluster of 4");
         DevStart.NodesOf(null, new DevData("/d", "", [], [], 0)).ShouldBe([0, 1, 2]);

@@ -28,6 +28,7 @@ public sealed class StartupWaitTests
         await Should.ThrowAsync<OperationCanceledException>(wait);
     }
 
+    /// <summary>A clock that advances by one hour each time it is read.</summary>
     private sealed class HourPerReading : TimeProvider
     {
         private long _seconds;

@@ -96,7 +96,9 @@ public sealed class FeedFollowerTests : IDisposable
 
     private static string Batch(string id, string fields) => Nest(Nest(Bulk("s"), Nest(Nest(Bulk(id), Words(fields)))));
 
-    /// <summary>Returns the commands that followed TORC.FEED INFO.</summary>
+    /// <summary>
+    /// Runs a follower against scripted replies, and returns the commands that it sent after TORC.FEED INFO.
+    /// </summary>
     private List<string> Follow(FollowFrom from, params string[] replies)
     {
         var cluster = new ScriptedConnection([Info, .. replies]);

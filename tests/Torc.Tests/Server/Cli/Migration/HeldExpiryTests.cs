@@ -5,6 +5,10 @@ using Torc.Commands.Restore.Reading;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
+/// <summary>
+/// An import "holds" an expiry time by shifting it far into the future, so that keys do not expire while commands are
+/// replayed. Releasing the expiry time shifts it back.
+/// </summary>
 public sealed class HeldExpiryTests
 {
     [Theory]

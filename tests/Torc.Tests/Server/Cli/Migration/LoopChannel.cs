@@ -8,7 +8,7 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
-/// <summary>A connection to a cluster in this process.</summary>
+/// <summary>The importer's connection to an in-process test cluster, with fault injection.</summary>
 internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : IRetryingChannel
 {
     private readonly IndexedCluster _cluster = new(nodes, storage: new StorageOptions
@@ -18,7 +18,7 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
         LargeRows = new LargeCollections(),
     });
 
-    /// <summary>The importer is killed before it makes more calls than this.</summary>
+    /// <summary>The number of calls that still succeed. Later calls throw, to simulate killing the importer.</summary>
     public int CallsLeft { get; set; } = int.MaxValue;
 
     public bool LosesExecReply { get; set; }
@@ -52,7 +52,7 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
         return replies;
     }
 
-    /// <summary>Runs the words of a command, and returns the reply even if it is an error.</summary>
+    /// <summary>Runs a space-separated command, and returns the reply even if it is an error.</summary>
     public RespValue Ask(string command, int database = 0)
     {
         using CommandBatch batch = CommandBatch.In(database).Add(command.Split(' ').AsSpan());

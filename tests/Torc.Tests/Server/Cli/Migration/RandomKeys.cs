@@ -7,7 +7,9 @@ using Torc.Core.Cells;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
-/// <summary>Seeded keys of every plain type, with the strings that file formats tend to mishandle.</summary>
+/// <summary>
+/// Generates seeded random keys of the five basic Redis types, with strings that file formats tend to mishandle.
+/// </summary>
 internal static class RandomKeys
 {
     private static readonly string[] Awkward =

@@ -12,7 +12,9 @@ namespace Torc.Tests.Server.Cli.Migration;
 
 public sealed class RdbFileTests
 {
-    /// <summary>Redis 8.8 saved one small key of each type and encoding to this file, and a function library.</summary>
+    /// <summary>
+    /// A file saved by Redis 8.8, with a function library and one small key of each type and encoding.
+    /// </summary>
     private static readonly byte[] Saved =
         File.ReadAllBytes(Path.Combine(Repository.Root, "tests/Torc.Tests/testdata/redis-8.8.rdb"));
 

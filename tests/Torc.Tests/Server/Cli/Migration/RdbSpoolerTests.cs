@@ -12,7 +12,10 @@ using Torc.Tests.Architecture;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
-/// <summary>A spooled collection must give exactly the trees that the same value gives when it is read whole.</summary>
+/// <summary>
+/// A large collection that is spooled through a scratch file during an import must produce exactly the same page trees
+/// as when it is read into memory.
+/// </summary>
 public sealed class RdbSpoolerTests
 {
     private static readonly SpoolOptions Tiny = new(static () => new MemoryStream(), FlatBytesMax: 0, BatchBytes: 1);

@@ -4,7 +4,9 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
-/// <summary>Writes of the source that the cluster cannot run in a transaction, or cannot run at all.</summary>
+/// <summary>
+/// Tests how an import replays source writes that the target cluster cannot run in a transaction, or cannot run at all.
+/// </summary>
 public sealed class RefusedWriteTests
 {
     [Theory]
@@ -268,7 +270,10 @@ public sealed class RefusedWriteTests
         bench.Report[ImportReport.Counter.Commands].ShouldBe(commands.Length + 1);
     }
 
-    /// <summary>ZUNIONSTORE fails when it runs, because it expects a number of keys.</summary>
+    /// <summary>
+    /// Makes the target refuse SUNIONSTORE by rewriting it to ZUNIONSTORE, which fails at run time because it expects a
+    /// key count.
+    /// </summary>
     private static string RefuseUnions(string batch) => batch.Replace("SUNIONSTORE", "ZUNIONSTORE");
 
     private static string RandomWrite(Random random) => random.Next(20) switch

@@ -75,7 +75,9 @@ internal sealed class ReplayBench : IDisposable
         Replay.Flush();
     }
 
-    /// <summary>Starts the import again, from its checkpoint or else with a new copy.</summary>
+    /// <summary>
+    /// Restarts the import from its checkpoint, or with a full sync if the checkpoint is not resumable.
+    /// </summary>
     public void Restart()
     {
         Target.CallsLeft = int.MaxValue;
@@ -123,7 +125,10 @@ internal sealed class ReplayBench : IDisposable
         Target, ArgumentBytes, SlotShare.Everything, start, _options, Report,
         _isFile ? null : new SourceKeys(() => new Primary(this), new ValueLimits(ArgumentBytes, 1 << 26, 1 << 30)));
 
-    /// <summary>Makes INFO answer as the primary of the stream.</summary>
+    /// <summary>
+    /// A connection to the source that answers INFO like a Redis primary, with the replication ID and offset of the
+    /// simulated stream.
+    /// </summary>
     private sealed class Primary(ReplayBench bench) : ICommandChannel
     {
         public RespValue[] Call(CommandBatch batch)

@@ -4,7 +4,10 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
-/// <summary>A replayed command has the result that it had on the source, also when it is merged with others.</summary>
+/// <summary>
+/// A command that an import replays must have the same result as on the source, even if it is merged with other
+/// commands.
+/// </summary>
 public sealed class ReplayResultTests
 {
     [Theory]

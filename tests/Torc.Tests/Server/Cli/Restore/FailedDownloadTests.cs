@@ -7,10 +7,13 @@ using Torc.Tests.Server.Services.Backups;
 
 namespace Torc.Tests.Server.Cli.Restore;
 
-/// <summary>Only a missing file or a wrong checksum is damage. A failed download says nothing about a backup.</summary>
+/// <summary>
+/// A restore must report damage only for a missing file or a wrong checksum. A failed download does not mean that the
+/// backup is damaged.
+/// </summary>
 public sealed class FailedDownloadTests : IDisposable
 {
-    /// <summary>One read and its retries.</summary>
+    /// <summary>The number of attempts per read, including retries.</summary>
     private const int Attempts = 3;
 
     private static readonly ClusterMap Map = Samples.Map(3);

@@ -6,7 +6,10 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Tests.Server.Cli.Restore;
 
-/// <summary>Which moment a restore takes, and which keys its proof compares.</summary>
+/// <summary>
+/// Tests how a restore parses its point in time, checks value sizes, and computes the checksums that verify the
+/// restored data.
+/// </summary>
 public sealed class RestoreChoiceTests
 {
     private const long MomentMs = 1_798_264_800_000;
@@ -43,6 +46,10 @@ public sealed class RestoreChoiceTests
         (said is null ? why is null : why?.Contains(said, StringComparison.Ordinal) == true).ShouldBeTrue(why);
     }
 
+    /// <summary>
+    /// Keys keep expiring during a restore, so verification covers only the keys that outlive a future cutoff time, the
+    /// horizon.
+    /// </summary>
     [Fact]
     public void At_each_horizon_the_keys_are_expected_that_last_beyond_it()
     {
@@ -56,7 +63,9 @@ public sealed class RestoreChoiceTests
             long horizonMs = expected.HorizonFrom(wallMs);
             IEnumerable<SavedValue> lasting = values.Where(value => value.Head.DeadlineMs == 0 || value.Head.DeadlineMs > horizonMs);
             horizonMs.ShouldBeInRange(wallMs, wallMs + (wallMs - MomentMs) + 1_000);
-            expected.Of(0, 0, horizonMs).ShouldBe(lasting.Aggregate(default(ContentRoot), static (sum, value) => sum + ContentRoot.Of(value.Key, value.Head, value.Bytes)));
+            expected.Of(0, 0, horizonMs).ShouldBe(lasting.Aggregate(
+                default(ContentRoot),
+                static (sum, value) => sum + ContentRoot.Of(value.Key, value.Head, value.Bytes)));
         }
     }
 }

@@ -6,7 +6,10 @@ using Torc.Tests.Server.Services.Backups;
 
 namespace Torc.Tests.Server.Cli.Restore;
 
-/// <summary>The download of one segment of 40 pieces, of which the last reaches beyond the segment's end.</summary>
+/// <summary>
+/// Tests resuming the download of a backed-up log segment. The segment has 40 chunks, and the last chunk extends past
+/// its end.
+/// </summary>
 public sealed class ResumedDownloadTests : IDisposable
 {
     private const int Pieces = 40, PieceBytes = 100, SegmentBytes = (Pieces * PieceBytes) - 30;

@@ -11,7 +11,7 @@ public sealed class CommandDocsTests
     private const string Expiry = "*8\r\n+name\r\n+seconds\r\n+type\r\n+integer\r\n+token\r\n+EX\r\n+flags\r\n*1\r\n+optional\r\n";
     private const string Keys = "*6\r\n+name\r\n+key\r\n+type\r\n+key\r\n+flags\r\n*1\r\n+multiple\r\n";
 
-    /// <summary>As RESP2 sends maps, flat.</summary>
+    /// <summary>A COMMAND DOCS reply in RESP2, where maps are flat arrays.</summary>
     private static readonly CommandDocs Docs = CommandDocs.Read(Replies.Of(
         $"*8\r\n+set\r\n*4\r\n+summary\r\n+Sets.\r\n+arguments\r\n*3\r\n{Key}{Condition}{Expiry}"
         + $"+del\r\n*2\r\n+arguments\r\n*1\r\n{Keys}"

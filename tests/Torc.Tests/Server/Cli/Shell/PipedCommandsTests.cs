@@ -39,7 +39,7 @@ public sealed class PipedCommandsTests
         Should.Throw<LostReplyException>(() => Run(server, "set a 1\nincr a\nincr a\n", output)).Message.ShouldStartWith("line 2: ");
     }
 
-    /// <summary>Who takes the command for one that was not sent gives it again, and counts twice.</summary>
+    /// <summary>A user who believed that the command had not run would repeat it, and increment twice.</summary>
     [Fact]
     public void A_reply_that_cannot_be_written_was_a_reply()
     {

@@ -3,10 +3,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Server.Cli.Shell;
 
-/// <summary>Replies as a server sends them.</summary>
+/// <summary>Parses RESP replies from their wire format, for use as test data.</summary>
 internal static class Replies
 {
-    /// <param name="sent">One character a byte.</param>
+    /// <param name="sent">The reply as Latin-1 text, with one character per byte.</param>
     public static RespValue Of(string sent)
     {
         ReadOnlySpan<byte> input = Encoding.Latin1.GetBytes(sent);

@@ -73,7 +73,7 @@ public sealed class ShellOptionsTests
         ShellOptions options = ShellOptions.Read([], variables.GetValueOrDefault);
         (options.Port, options.Password).ShouldBe((7001, "s3cret"));
         variables["REDISCLI_AUTH"] = "other";
-        variables["TORC_PORT"] = "tcp://10.0.0.1:6379"; // what Kubernetes makes of a service called torc
+        variables["TORC_PORT"] = "tcp://10.0.0.1:6379"; // Kubernetes sets this for a service named torc.
         options = ShellOptions.Read([], variables.GetValueOrDefault);
         (options.Port, options.Password).ShouldBe((6379, "other"));
         ShellOptions.Read(["-a", "mine"], variables.GetValueOrDefault).Password.ShouldBe("mine");

@@ -2,7 +2,7 @@ using Torc.Server.Cli.Terminal;
 
 namespace Torc.Tests.Server.Cli.Terminal;
 
-/// <summary>The commands that torc names work as they are typed, however it was started.</summary>
+/// <summary>The commands that torc suggests in its output must work when pasted, however torc was started.</summary>
 public sealed class SelfInvocationTests : IDisposable
 {
     private readonly DirectoryInfo _checkout = Directory.CreateTempSubdirectory("torc-checkout-");

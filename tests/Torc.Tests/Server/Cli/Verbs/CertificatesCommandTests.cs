@@ -20,11 +20,15 @@ public sealed class CertificatesCommandTests : IDisposable
     {
         string output = Run("DB1.example.org,10.0.0.1", "*.torc.svc", "--client", "billing");
 
-        Names().ShouldBe(["ca.crt", "ca.key", "client-billing.crt", "client-billing.key", "node-any.torc.svc.crt", "node-any.torc.svc.key", "node-db1.example.org.crt", "node-db1.example.org.key"]);
+        Names().ShouldBe(
+            ["ca.crt", "ca.key", "client-billing.crt", "client-billing.key", "node-any.torc.svc.crt",
+            "node-any.torc.svc.key", "node-db1.example.org.crt", "node-db1.example.org.key"]);
         foreach (string key in Directory.GetFiles(_directory.Path, "*.key"))
             File.GetUnixFileMode(key).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite);
         File.WriteAllLines(_directory.File("torc.conf"), output.Split('\n').Where(static line => line.StartsWith("  tls-", StringComparison.Ordinal)));
-        X509Certificate2 own = TlsPolicy.Load(SettingSources.Read(new Dictionary<string, string>(), new Dictionary<string, string>(), _directory.File("torc.conf"))).Own!.TargetCertificate;
+        X509Certificate2 own = TlsPolicy.Load(SettingSources.Read(
+            new Dictionary<string, string>(), new Dictionary<string, string>(), _directory.File("torc.conf")))
+            .Own!.TargetCertificate;
         CertificateInfo.Hosts(own).ShouldBe(["db1.example.org", "localhost", "10.0.0.1", "127.0.0.1", "::1"]);
     }
 

@@ -2,7 +2,10 @@ using Torc.Server.Cli.Verbs;
 
 namespace Torc.Tests.Server.Cli.Verbs;
 
-/// <summary>The parser takes an unknown option for an argument, which must never reach a node.</summary>
+/// <summary>
+/// The command-line parser treats an unknown option as a positional argument, so the CLI must reject such options
+/// before it sends them to a node.
+/// </summary>
 public sealed class UsageErrorTests
 {
     [Theory]

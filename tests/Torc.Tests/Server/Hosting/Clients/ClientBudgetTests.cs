@@ -7,7 +7,7 @@ public sealed class ClientBudgetTests
 {
     private const long Limit = 160 << 20;
 
-    /// <summary>What may be admitted in one interval, and half of the whole budget.</summary>
+    /// <summary>The most bytes that can be admitted in one interval, which is half of the total budget.</summary>
     private const long Burst = 10 << 20;
 
     private readonly MemoryBrake _brake;

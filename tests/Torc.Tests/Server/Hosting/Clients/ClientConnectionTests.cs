@@ -61,12 +61,15 @@ public sealed class ClientConnectionTests : IDisposable
         connection.EndReason.ShouldContain("throttled");
     }
 
-    /// <summary>As a client that came while the node read its data, at the moment when it is ready.</summary>
+    /// <summary>
+    /// A client that connects while the node is loading has its pending read canceled when the node becomes ready. That
+    /// cancellation can arrive after the connection has been handed over.
+    /// </summary>
     [Fact]
     public async Task A_read_that_was_cancelled_for_someone_else_ends_nothing()
     {
         (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect(wasWoken: true);
-        for (int command = 0; command < 2; command++) // the first may have come with the cancelled read
+        for (int command = 0; command < 2; command++) // The first command may arrive with the canceled read.
         {
             await client.Output.WriteAsync("PING\r\n"u8.ToArray());
             (await ReadText(client, 7)).ShouldBe("+PONG\r\n");
@@ -95,7 +98,7 @@ public sealed class ClientConnectionTests : IDisposable
         {
             for (int sent = 0; sent < bytes.Length; sent += pieceBytes)
                 await client.Output.WriteAsync(bytes.AsMemory(sent, Math.Min(pieceBytes, bytes.Length - sent)));
-            // Also what waits when the client has said all is served.
+            // Commands that are still queued when the client half-closes the connection must also run.
             await client.Output.CompleteAsync();
         });
         (await ReadText(client, replies.Length)).ShouldBe(replies.ToString());
@@ -108,7 +111,8 @@ public sealed class ClientConnectionTests : IDisposable
     {
         (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
         await client.Output.WriteAsync("SET before 1\r\n"u8.ToArray());
-        (await ReadText(client, 5)).ShouldBe("+OK\r\n", "all that was written before is on the disk: the next write there is that of the next command");
+        (await ReadText(client, 5))
+            .ShouldBe("+OK\r\n", "the log must be flushed, so that the next disk write belongs to the next command");
         Task held = _shard.Disk.HoldWrites();
         await client.Output.WriteAsync("SET a 1\r\nRENAME a b\r\nSET c 1\r\n"u8.ToArray());
         await held.WaitAsync(Patience);
@@ -136,7 +140,8 @@ public sealed class ClientConnectionTests : IDisposable
         SpinWait.SpinUntil(() => connection.CommandsReceived == 4, Patience).ShouldBeTrue();
 
         await client.Output.CompleteAsync(new ConnectionResetException("a test"));
-        await other.Output.WriteAsync("PING\r\n"u8.ToArray()); // lets the reset overtake the disk
+        // This round trip lets the server see the reset before the disk write completes.
+        await other.Output.WriteAsync("PING\r\n"u8.ToArray());
         (await ReadText(other, 7)).ShouldBe("+PONG\r\n");
         _shard.Disk.LetWritesGo();
         await served.WaitAsync(Patience);
@@ -161,10 +166,11 @@ public sealed class ClientConnectionTests : IDisposable
         (IDuplexPipe deaf, Task served, ClientConnection connection) = _shard.Connect(outputBytesMax: 2 << 20);
         string value = new('x', 100_000);
         await deaf.Output.WriteAsync(Encoding.ASCII.GetBytes($"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$100000\r\n{value}\r\n"));
-        (await ReadText(deaf, 5)).ShouldBe("+OK\r\n", "replies behind one that waits for the disk are another limit's");
+        (await ReadText(deaf, 5))
+            .ShouldBe("+OK\r\n", "the SET must finish, because replies queued behind it count toward another limit");
         await deaf.Output.WriteAsync(Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET big\r\n", 900))));
         SpinWait.SpinUntil(() => connection.WaitingBytes > 2 << 20, Patience).ShouldBeTrue();
-        connection.WaitingBytes.ShouldBeLessThan(10 << 20, "commands stay where they are while much waits for the client");
+        connection.WaitingBytes.ShouldBeLessThan(10 << 20, "input must pause while the client has much unread output");
         _shard.Clients.EndOverdue(HostClock.MonotonicMicros + 11_000_000, idleSecondsMax: 0, stallSecondsMax: 60);
         await served.WaitAsync(Patience);
         connection.EndReason.ShouldContain("stopped reading");
@@ -192,7 +198,9 @@ public sealed class ClientConnectionTests : IDisposable
         const int count = 400;
         (IDuplexPipe client, _, ClientConnection connection) = _shard.Connect(outputBytesMax: 1 << 20);
         string value = new('x', 100_000);
-        await client.Output.WriteAsync(Encoding.ASCII.GetBytes($"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$100000\r\n{value}\r\n{string.Concat(Enumerable.Repeat("GET big\r\n", count))}PING\r\n"));
+        await client.Output.WriteAsync(Encoding.ASCII.GetBytes(
+            $"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$100000\r\n{value}\r\n"
+            + $"{string.Concat(Enumerable.Repeat("GET big\r\n", count))}PING\r\n"));
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
         for (int read = 0; read < count; read++)
             (await ReadText(client, 100_011)).ShouldBe($"$100000\r\n{value}\r\n");
@@ -200,7 +208,7 @@ public sealed class ClientConnectionTests : IDisposable
         connection.EndReason.ShouldBe("");
     }
 
-    /// <summary>Commands are taken while its replies wait, as long as the limit allows it.</summary>
+    /// <summary>The node keeps accepting commands while replies are unread, up to the output limit.</summary>
     [Fact]
     public async Task A_client_that_reads_when_it_has_written_everything_is_served_too()
     {
@@ -288,7 +296,7 @@ public sealed class ClientConnectionTests : IDisposable
         await served.WaitAsync(Patience);
     }
 
-    /// <summary>The first reply waits for the disk. The others do not, and gather behind it.</summary>
+    /// <summary>The first reply waits for the disk. The later replies are ready, and queue up behind it.</summary>
     [Fact]
     public async Task Replies_behind_one_that_is_not_ready_are_no_fault_of_the_clients()
     {

@@ -29,7 +29,8 @@ public sealed class ExposureTests
     [InlineData("yes", true, "127.0.0.2", false, false)]
     [InlineData("yes", true, "::ffff:127.0.0.2", false, false)]
     [InlineData("yes", true, "::1", false, false)]
-    public void Protected_mode_denies_who_comes_from_elsewhere_and_has_to_prove_nothing(string mode, bool isOpen, string from, bool isCertified, bool isDenied)
+    public void Protected_mode_denies_who_comes_from_elsewhere_and_has_to_prove_nothing(
+        string mode, bool isOpen, string from, bool isCertified, bool isDenied)
     {
         var client = new DefaultConnectionContext { RemoteEndPoint = new IPEndPoint(IPAddress.Parse(from), 1) };
         client.Features.Set(isCertified ? new CertificateIdentity(null) : null);
@@ -38,7 +39,9 @@ public sealed class ExposureTests
 
     private static Exposure Make(string settings, bool isOpen)
     {
-        Dictionary<string, string> options = settings.Split(' ').Select(static setting => setting.Split('=')).ToDictionary(static pair => pair[0], static pair => pair[1]);
+        Dictionary<string, string> options = settings.Split(' ')
+            .Select(static setting => setting.Split('='))
+            .ToDictionary(static pair => pair[0], static pair => pair[1]);
         SettingValues values = SettingSources.Read(options, new Dictionary<string, string>(), null);
         return new Exposure(() => values) { IsOpen = () => isOpen };
     }

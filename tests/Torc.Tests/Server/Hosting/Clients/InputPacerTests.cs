@@ -6,6 +6,10 @@ using Torc.Storage;
 
 namespace Torc.Tests.Server.Hosting.Clients;
 
+/// <summary>
+/// On an overloaded event loop, connections with long pipelines wait in a backlog and take turns to submit commands. A
+/// backlog starts when a connection uses up its share of the budget for in-flight commands.
+/// </summary>
 public sealed class InputPacerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -13,12 +17,12 @@ public sealed class InputPacerTests
     private readonly List<int> _turns = [];
 
     [Theory]
-    [InlineData(40, 5_000, true, false, 60_000, true)] // a used-up share starts a backlog
-    [InlineData(400, 50_000, false, false, 60_000, false)] // a long pipeline does not
-    [InlineData(400, 50_000, false, true, 60_000, true)] // but it joins one
-    [InlineData(400, 50_000, true, true, 100, false)] // a command after a long pipeline
-    [InlineData(40, 5_000, false, true, 5_000, false)] // short pipelines
-    [InlineData(1, 60_000, false, true, 60_000, false)] // large values
+    [InlineData(40, 5_000, true, false, 60_000, true)] // A used-up share starts a backlog.
+    [InlineData(400, 50_000, false, false, 60_000, false)] // A long pipeline alone does not start a backlog.
+    [InlineData(400, 50_000, false, true, 60_000, true)] // A long pipeline joins an existing backlog.
+    [InlineData(400, 50_000, true, true, 100, false)] // A single command after a long pipeline does not wait.
+    [InlineData(40, 5_000, false, true, 5_000, false)] // Short pipelines do not wait.
+    [InlineData(1, 60_000, false, true, 60_000, false)] // Large values do not wait.
     public void Only_long_pipelines_on_an_overloaded_loop_wait(
         int commands, int bytes, bool isShareUsedUp, bool hasBacklog, int nextBytes, bool waits)
     {

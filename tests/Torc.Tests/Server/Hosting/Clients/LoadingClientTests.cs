@@ -22,14 +22,16 @@ public sealed class LoadingClientTests
         _isReady = true;
         _pipes.Right.Input.CancelPendingRead();
         await Say("a\r\n");
-        (await Hear(Loading.Length)).ShouldBe(Loading, "a command that had begun before is answered as the others");
+        (await Hear(Loading.Length)).ShouldBe(Loading, "a command that began during loading is also refused");
         (await early.WaitAsync(Patience)).ShouldBeTrue();
         await Say("GET b\r\n");
         ReadResult next = await _pipes.Right.Input.ReadAsync().AsTask().WaitAsync(Patience);
         Encoding.ASCII.GetString(next.Buffer.ToArray()).ShouldBe("GET b\r\n");
     }
 
-    /// <summary>Cluster clients send again what was answered CLUSTERDOWN, and ask the next node for the cluster when this one is loading.</summary>
+    /// <summary>
+    /// Cluster clients retry a command after CLUSTERDOWN, and ask another node for the topology after LOADING.
+    /// </summary>
     [Fact]
     public async Task A_cluster_client_hears_what_makes_it_go_elsewhere()
     {

@@ -3,6 +3,10 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Tests.Server.Hosting.Clients;
 
+/// <summary>
+/// Tests how output buffer memory is divided among clients that write a pipeline before they read. The client with the
+/// most unread output is exempt from the division, so that at least one client can finish.
+/// </summary>
 public sealed class OutputSharesTests
 {
     private const long Mb = 1 << 20;

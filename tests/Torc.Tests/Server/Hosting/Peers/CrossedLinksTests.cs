@@ -5,7 +5,10 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Tests.Server.Hosting.Peers;
 
-/// <summary>Two nodes open connections to each other, in every order of what each does: they end with one link, and the same.</summary>
+/// <summary>
+/// When two nodes dial each other at the same time, both must keep the same single connection, however their steps
+/// interleave.
+/// </summary>
 public sealed class CrossedLinksTests
 {
     private const ushort Lower = 1, Higher = 2;
@@ -14,7 +17,8 @@ public sealed class CrossedLinksTests
     public void Of_two_connections_at_the_same_moment_both_nodes_keep_one_and_the_same()
     {
         var seen = new HashSet<string>();
-        // Each bit says whose step comes next. The lower node dials, greets and hears the answer; the higher one does, too.
+        // Each bit chooses which connection advances next. A connection has three steps: the dialing node sends its
+        // greeting, the peer answers, and the dialing node receives the answer.
         for (int order = 0; order < 1 << 6; order++)
         {
             var run = new Crossing();
@@ -25,7 +29,7 @@ public sealed class CrossedLinksTests
             run.LinksOfHigher.ShouldBe(run.LinksOfLower, $"order {order}");
             seen.Add(run.LinksOfLower[0]);
         }
-        seen.Count.ShouldBe(2, "each can win");
+        seen.Count.ShouldBe(2, "either connection can win");
     }
 
     [Fact]
@@ -71,7 +75,10 @@ public sealed class CrossedLinksTests
 
     private sealed record Connection(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
-    /// <summary>Two connections, one from each node. Who dialled one takes it for a link when it is answered; who answers it does then.</summary>
+    /// <summary>
+    /// Models two concurrent handshakes, one dialed by each node. The accepting node adopts a connection as its link
+    /// when it answers, and the dialing node when it receives the answer.
+    /// </summary>
     private sealed class Crossing
     {
         private readonly CrossedLinks _lower, _higher;
@@ -112,7 +119,7 @@ public sealed class CrossedLinksTests
             }
             else if (step == 1 && _greetedByLower)
             {
-                _higher.TryAnswer(Higher, Lower, isLast: true).ShouldBeTrue("it takes what it is asked");
+                _higher.TryAnswer(Higher, Lower, isLast: true).ShouldBeTrue("the higher node always accepts");
                 Replace(LinksOfHigher, "lower's");
                 _higher.End(Lower, dialled: false);
             }

@@ -25,7 +25,10 @@ public sealed class LinkSecretsTests
         secrets.TryNext("a:1").ShouldBeFalse();
     }
 
-    /// <summary>Which text the first secret was made of: a secret does not tell.</summary>
+    /// <summary>
+    /// Returns the text of the secret that is tried first for an address. A secret does not expose its text, so this
+    /// checks which candidate verifies its proof.
+    /// </summary>
     private static string Proves(LinkSecrets secrets, string address)
     {
         Span<byte> proof = stackalloc byte[ClusterSecret.ProofBytes];

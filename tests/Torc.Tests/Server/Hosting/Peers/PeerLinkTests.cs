@@ -73,8 +73,14 @@ public sealed class PeerLinkTests
     [InlineData(7, null, 1ul, "the peer claims to be node 7, which is impossible")]
     public async Task A_peer_that_cannot_be_is_refused(int node, int? expected, ulong digest, string why)
     {
-        Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, (ushort?)expected, Policy(3)), null, CancellationToken.None);
-        _ = PeerHandshake.Greet(_pipes.Right, new LinkHandshake(new PeerGreeting((ushort)node, 1, digest, 5), null, expected is null ? 0 : null, Policy(9), dialsAnyone: false), null, CancellationToken.None);
+        Task<PeerGreeting> left = PeerHandshake.Greet(
+            _pipes.Left, new LinkHandshake(Greeting(0), null, (ushort?)expected, Policy(3)), null,
+            CancellationToken.None);
+        _ = PeerHandshake.Greet(
+            _pipes.Right,
+            new LinkHandshake(new PeerGreeting((ushort)node, 1, digest, 5), null,
+            expected is null ? 0 : null, Policy(9), dialsAnyone: false),
+            null, CancellationToken.None);
         (await left.ShouldThrowAsync<PeerRefusedException>()).Message.ShouldStartWith(why);
     }
 
@@ -145,7 +151,7 @@ public sealed class PeerLinkTests
             int[] done = [];
             lock (waiting)
             {
-                // The fourth frame goes over the limit: nothing more may arrive until enough are done.
+                // The fourth frame exceeds the limit, so no more frames may arrive until some are processed.
                 if (waiting.Count >= 4 || writing.IsCompleted)
                 {
                     done = [.. waiting];

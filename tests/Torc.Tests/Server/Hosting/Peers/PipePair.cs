@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace Torc.Tests.Server.Hosting.Peers;
 
-/// <summary>Both ends of a connection in memory.</summary>
+/// <summary>The two ends of an in-memory connection.</summary>
 internal sealed class PipePair
 {
     public PipePair()

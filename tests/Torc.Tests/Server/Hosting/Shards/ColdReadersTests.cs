@@ -11,7 +11,10 @@ public sealed class ColdReadersTests
     private const int FillerBytes = 1 << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>A small record may be read at once, a large one never is.</summary>
+    /// <summary>
+    /// Covers both paths: a small record may be read inline from the page cache, and a large record always goes to a
+    /// reader thread.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -29,7 +32,7 @@ public sealed class ColdReadersTests
         await Ask(client, "GET 100\r\n", $"${FillerBytes}\r\n{filler}\r\n");
         StatisticsOf(shard).ColdReadsTotal.ShouldBe(2);
         await Ask(client, "APPEND small s\r\n", ":6\r\n");
-        StatisticsOf(shard).ColdReadsTotal.ShouldBe(3, "a change reads once");
+        StatisticsOf(shard).ColdReadsTotal.ShouldBe(3, "an update reads the record only once");
     }
 
     private static StoreStatistics StatisticsOf(HostedShard shard)

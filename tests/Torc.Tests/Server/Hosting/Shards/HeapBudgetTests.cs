@@ -2,7 +2,10 @@ using Torc.Server.Hosting.Shards;
 
 namespace Torc.Tests.Server.Hosting.Shards;
 
-/// <summary>Sizes are in megabytes. Of a limit of 1,000, a tenth is kept in reserve.</summary>
+/// <summary>
+/// Tests how much of the managed heap large rows and indexes may use. Sizes are in megabytes. The limit is 1,000, of
+/// which a tenth is reserved. <c>Measure</c> returns true to request a garbage collection (GC).
+/// </summary>
 public sealed class HeapBudgetTests
 {
     private readonly HeapBudget _budget = new(1_000L << 20);

@@ -2,7 +2,7 @@ using Torc.Server.Hosting.Shards;
 
 namespace Torc.Tests.Server.Hosting.Shards;
 
-/// <summary>What stores get of <c>maxmemory</c>.</summary>
+/// <summary>Tests how much of <c>maxmemory</c> each shard's store may use.</summary>
 public sealed class MemorySharesTests
 {
     private const long Limit = 100_000;

@@ -6,7 +6,7 @@ using Torc.Storage;
 
 namespace Torc.Tests.Server.Hosting.Shards;
 
-/// <summary>What has to have happened to the log before a reply leaves.</summary>
+/// <summary>Checks that a reply is sent only after its write has reached the log.</summary>
 public class ShardCommitterTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);

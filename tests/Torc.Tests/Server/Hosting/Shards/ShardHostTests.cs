@@ -8,7 +8,9 @@ public sealed class ShardHostTests
     private const int RowBytes = 1 << 20;
     private const int AlignmentBytes = 8;
 
-    /// <summary>The thread that prepares segments has ended by then.</summary>
+    /// <summary>
+    /// The maintenance thread, which normally preallocates segments, has already stopped at that point of a shutdown.
+    /// </summary>
     [Theory]
     [InlineData(Durability.Always)]
     [InlineData(Durability.OperatingSystem)]
@@ -22,13 +24,15 @@ public sealed class ShardHostTests
             put++;
             hosted.Host.Committer.FlushNow();
         }
-        int last = RowBytes - sizeof(int); // with the key's four bytes a multiple of a record's alignment
+        int last = RowBytes - sizeof(int); // With the four-byte key, this is a multiple of the record alignment.
         while (!TryPut(store, put, last))
             last = last >= AlignmentBytes ? last - AlignmentBytes : throw new InvalidOperationException("nothing fits");
         store.CloseClean().ShouldBe(PutOutcome.Stalled, "the log is full to the last byte, and no segment is prepared");
         hosted.Host.StopCleanly();
 
-        ShardStore.Open(hosted.Disk, new StorageOptions { SegmentBytes = HostedShard.SegmentBytes, Durability = durability }, HostClock.Now, out ShardStore? opened, out RecoveryReport report)
+        ShardStore.Open(
+            hosted.Disk, new StorageOptions { SegmentBytes = HostedShard.SegmentBytes, Durability = durability },
+            HostClock.Now, out ShardStore? opened, out RecoveryReport report)
             .ShouldBe(OpenOutcome.Opened);
         report.CleanStop.ShouldBeTrue();
         opened!.Dispose();

@@ -5,24 +5,28 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Server.Platform.Data;
 
+/// <summary>
+/// Tests the startup check that compares <c>--first-nodes</c>, the founding members of a cluster, with the list that is
+/// stored in the data directory.
+/// </summary>
 public class ClusterMembershipCheckTests
 {
     [Theory]
     [InlineData("a:1", 1, "a:2", null)] // another port
     [InlineData("a:1", 1, "b:1", null)] // another host
-    [InlineData("a:1", 1, "", null)] // seeds, which a member does not need
+    [InlineData("a:1", 1, "", null)] // The node now has only seeds, which a member does not need.
     [InlineData("a:1", 1, "a:1,b:1", "never had more members than 1, but --first-nodes lists 2")]
-    [InlineData("a:1,b:1,c:1", 3, "a:1,b:1,d:1", null)] // one was replaced
-    [InlineData("a:1,b:1,c:1", 3, "x:1,y:1,z:1", null)] // all have moved
-    [InlineData("a:1,b:1,c:1", 3, "a:1", null)] // the list was left out
-    [InlineData("a:1,b:1,c:1", 2, "a:1,b:1,c:1", null)] // the same list, whoever has left since
-    [InlineData("", 3, "a:1,b:1", null)] // it had joined
+    [InlineData("a:1,b:1,c:1", 3, "a:1,b:1,d:1", null)] // One node was replaced.
+    [InlineData("a:1,b:1,c:1", 3, "x:1,y:1,z:1", null)] // All nodes have new addresses.
+    [InlineData("a:1,b:1,c:1", 3, "a:1", null)] // The option was omitted.
+    [InlineData("a:1,b:1,c:1", 2, "a:1,b:1,c:1", null)] // The list is unchanged, although a node has left.
+    [InlineData("", 3, "a:1,b:1", null)] // The node joined an existing cluster.
     public void A_member_goes_on_whatever_its_list_unless_that_cannot_be_of_its_cluster(string had, int members, string told, string? problem) =>
         Check(had, members, told, problem);
 
     [Theory]
-    [InlineData("a:1,b:1", "a:1,c:1", null)] // a mistake in the list was mended
-    [InlineData("a:1,b:1", "", null)] // it joins instead
+    [InlineData("a:1,b:1", "a:1,c:1", null)] // A mistake in the list was corrected.
+    [InlineData("a:1,b:1", "", null)] // The node now joins an existing cluster instead.
     [InlineData("a:1", "b:1", null)]
     [InlineData("a:1,b:1", "a:1", "the first nodes a:1,b:1, but --first-nodes is not set")]
     [InlineData("", "a:1", "is waiting to join a cluster")]

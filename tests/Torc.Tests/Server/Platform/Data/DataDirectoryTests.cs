@@ -133,7 +133,8 @@ public sealed class DataDirectoryTests : IDisposable
     {
         Start(Wish, out _);
         using (DataDirectory directory = Open(Wish))
-            directory.ReadVote(isAlone: false).ShouldNotBeNull("it is made with the directory, and says that the node never voted").Epoch.ShouldBe(0UL);
+            directory.ReadVote(isAlone: false).ShouldNotBeNull("a new directory gets an initial vote file")
+                .Epoch.ShouldBe(0UL);
         File.Delete(Vote);
         using DataDirectory without = Open(Wish);
         string message = Should.Throw<DataDirectoryException>(() => without.ReadVote(isAlone: false)).Message;
@@ -141,7 +142,7 @@ public sealed class DataDirectoryTests : IDisposable
         message.ShouldContain("restore it if you can");
         message.ShouldContain("empty data directory");
         File.Exists(Vote).ShouldBeFalse();
-        without.ReadVote(isAlone: true).ShouldBeNull("what it promised it promised to itself");
+        without.ReadVote(isAlone: true).ShouldBeNull("a single node has made no consensus promise to another node");
     }
 
     [Fact]

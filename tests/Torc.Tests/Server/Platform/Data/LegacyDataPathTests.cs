@@ -8,7 +8,10 @@ public sealed class LegacyDataPathTests
 {
     private static readonly Dictionary<string, string> None = [];
 
-    /// <summary>The first version made <c>data = "/x/db"</c> a directory with quotes in its name, and <c>/x/db # main</c> one with a comment.</summary>
+    /// <summary>
+    /// Torc's first version kept quotes and trailing comments in setting values, so <c>data = /x/db # main</c> created
+    /// a directory named "db # main".
+    /// </summary>
     [Fact]
     public void Data_at_the_place_that_the_first_version_read_is_not_left_behind()
     {

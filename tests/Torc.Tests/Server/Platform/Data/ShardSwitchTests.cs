@@ -9,6 +9,7 @@ using Torc.Tests.Storage;
 
 namespace Torc.Tests.Server.Platform.Data;
 
+/// <summary>Tests the crash safety of changing a node's shard count, which copies its logs.</summary>
 public sealed class ShardSwitchTests
 {
     private const int Partitions = 8, Keys = 32;
@@ -123,7 +124,10 @@ public sealed class ShardSwitchTests
         }
     }
 
-    /// <summary>Each folder is a disk. The root has a file with its name, whose length is the disk's number.</summary>
+    /// <summary>
+    /// Models each folder as a separate crashable disk. The folder's directory entry is a file on the root disk, whose
+    /// length is the one-based index of the folder's disk.
+    /// </summary>
     private sealed class CrashableFolders(CrashableDisk root, List<CrashableDisk> disks) : ILogFolders
     {
         public Action? BeforeMutation { get; set; }

@@ -21,7 +21,7 @@ public sealed class SpaceReserveTests
             Replace(reserve, version).ShouldBe(DiskOutcome.Done);
             Content().ShouldBe(Version(version));
         }
-        reserve.IsWhole.ShouldBeTrue("what the old file took is taken back");
+        reserve.IsWhole.ShouldBeTrue("the space of the old file returns to the reserve");
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public sealed class SpaceReserveTests
         using (var reserve = new SpaceReserve(_disk))
         {
             FillDisk();
-            Replace(reserve, 1).ShouldBe(DiskOutcome.Full, "there was never room to hold anything back");
+            Replace(reserve, 1).ShouldBe(DiskOutcome.Full, "the disk filled up before any space was reserved");
             reserve.IsWhole.ShouldBeFalse();
         }
         using var later = new SpaceReserve(_disk);

@@ -68,7 +68,7 @@ public sealed class LibcDiskTests : IDisposable
             if (file.TryReadAtOnce(5_001, read))
                 read.ShouldBe([2, 3, 4, 0]);
             else
-                Libc.LastError.ShouldBe(Libc.NotSupported, "some file systems cannot tell");
+                Libc.LastError.ShouldBe(Libc.NotSupported, "some file systems do not support nonblocking reads");
             file.TryReadAtOnce(9_998, read).ShouldBeFalse();
         }
     }

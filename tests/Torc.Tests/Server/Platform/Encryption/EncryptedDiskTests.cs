@@ -11,7 +11,10 @@ public sealed class EncryptedDiskTests
     private const string Segment = "segment-0000000000000001.torc", Spare = "spare-0000000000000001.torc";
     private readonly CrashableDisk _real = new();
 
-    /// <summary>Id and bytes are what <c>openssl kdf HKDF</c> and <c>openssl enc -aes-256-ctr</c> make by the description of the format.</summary>
+    /// <summary>
+    /// The key ID and the ciphertext were computed independently from the format's specification, with <c>openssl kdf
+    /// HKDF</c> and <c>openssl enc -aes-256-ctr</c>.
+    /// </summary>
     [Fact]
     public void The_format_is_frozen()
     {
@@ -64,7 +67,7 @@ public sealed class EncryptedDiskTests
         EncryptedDisk disk = _real.Under(1);
         disk.Create(Segment, 64, out IDiskFile? file);
         file!.Write(0, "the first text"u8);
-        file.Write(4, "first text, and more"u8).ShouldBe(DiskOutcome.Done, "as after a full disk");
+        file.Write(4, "first text, and more"u8).ShouldBe(DiskOutcome.Done, "a retry may rewrite identical bytes");
 
         Should.Throw<InvariantException>(() => file.Write(4, "other"u8));
         Should.Throw<InvariantException>(() => disk.Open(Segment).Write(32, "a second handle"u8));

@@ -8,7 +8,7 @@ using Torc.Tests.Storage.Large;
 
 namespace Torc.Tests.Server.Platform.Encryption;
 
-/// <summary>A whole store on an encrypted disk.</summary>
+/// <summary>Tests the storage engine on top of an encrypted disk.</summary>
 public sealed class EncryptedStoreTests
 {
     private const string Telltale = "secret";
@@ -19,7 +19,10 @@ public sealed class EncryptedStoreTests
     private CrashableDisk _real = new();
     private int _version;
 
-    /// <summary>The store begins in clear, and takes two keys and then none, each while it is written to.</summary>
+    /// <summary>
+    /// The store starts unencrypted. Encryption is then enabled, the key is rotated, and encryption is disabled, with
+    /// writes during each phase.
+    /// </summary>
     [Theory]
     [InlineData(512, CrashMode.KeepSubset)]
     [InlineData(4096, CrashMode.KeepPrefix)]
@@ -102,7 +105,8 @@ public sealed class EncryptedStoreTests
         _real = new CrashableDisk(12 * 4096);
         using var harness = new StoreHarness(_real.Under(1), Options);
         int count = 0;
-        while (harness.TryPut(new Name(0, 0, $"key{count}"), new Row(RecordFlags.None, 1, new string('v', 200))) is var outcome && outcome != PutOutcome.DiskFull)
+        while (harness.TryPut(new Name(0, 0, $"key{count}"), new Row(RecordFlags.None, 1, new string('v', 200)))
+            is var outcome && outcome != PutOutcome.DiskFull)
         {
             count += outcome == PutOutcome.Done ? 1 : 0;
             harness.Settle();
@@ -128,7 +132,10 @@ public sealed class EncryptedStoreTests
         return disk;
     }
 
-    /// <summary>Such a row keeps its segment, and all later ones, also after a start.</summary>
+    /// <summary>
+    /// Writes a large row and then an edit to it. Such a row pins its segment and all later segments, even after a
+    /// restart.
+    /// </summary>
     private void EditLargeRow(StoreHarness harness)
     {
         var name = new Name(0, 0, "large");

@@ -16,7 +16,9 @@ public sealed class KeySourceTests : IDisposable
     {
         string file = _temporary.File("keys");
         File.WriteAllText(file, $"# since May\r\n {Convert.ToBase64String(Convert.FromHexString(Key))}\r\n\r\n{TestKeys.Text(0xcd).ToUpperInvariant()}");
-        foreach (KeyRing keys in (KeyRing[])[KeySource.FromFile(file, "setting"), KeySource.FromCommand($"cat '{file}'; echo chatter >&2", "setting", Patience)])
+        foreach (KeyRing keys in (KeyRing[])[
+            KeySource.FromFile(file, "setting"),
+            KeySource.FromCommand($"cat '{file}'; echo chatter >&2", "setting", Patience)])
         {
             keys.Current!.Id.ShouldBe(TestKeys.Id(0xab));
             keys.Ids.ShouldBe([TestKeys.Id(0xab), TestKeys.Id(0xcd)]);
@@ -59,12 +61,15 @@ public sealed class KeySourceTests : IDisposable
 
     [Fact]
     public void A_command_that_does_not_end_is_ended() =>
-        Should.Throw<SettingException>(() => KeySource.FromCommand("sleep 100", "setting", TimeSpan.FromMilliseconds(50))).Message.ShouldContain("did not finish");
+        Should.Throw<SettingException>(
+            () => KeySource.FromCommand("sleep 100", "setting", TimeSpan.FromMilliseconds(50)))
+            .Message.ShouldContain("did not finish");
 
     [Fact]
     public void A_file_that_cannot_be_read_is_named_unless_its_name_is_a_key()
     {
-        Should.Throw<SettingException>(() => KeySource.FromFile(_temporary.File("keys"), "setting")).Message.ShouldContain($"the file {_temporary.File("keys")} does not exist");
+        Should.Throw<SettingException>(() => KeySource.FromFile(_temporary.File("keys"), "setting"))
+            .Message.ShouldContain($"the file {_temporary.File("keys")} does not exist");
         Should.Throw<SettingException>(() => KeySource.FromFile(_temporary.Path, "setting")).Message.ShouldContain("it is a directory");
         Should.Throw<SettingException>(() => KeySource.FromFile(Key, "setting")).Message.ShouldNotContain("abababab");
     }

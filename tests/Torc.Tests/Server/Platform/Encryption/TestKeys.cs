@@ -3,10 +3,12 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Server.Platform.Encryption;
 
-/// <summary>Keys that are one byte 32 times, and disks under them.</summary>
+/// <summary>
+/// Creates encryption keys and encrypted disks for tests. Key number n is the byte n repeated 32 times.
+/// </summary>
 internal static class TestKeys
 {
-    /// <summary>Stands for the line <c>none</c>.</summary>
+    /// <summary>Stands for the line <c>none</c> in a key file, which turns encryption off.</summary>
     public const int None = 0;
 
     public static string Text(int key) => key == None ? KeyRing.NoKey : string.Concat(Enumerable.Repeat($"{key:x2}", EncryptionKey.Bytes));
@@ -17,7 +19,7 @@ internal static class TestKeys
 
     public static EncryptedDisk Under(this IDisk disk, params int[] keys) => new(disk, Ring(keys), "shard");
 
-    /// <summary>The bytes of a file, a character for each.</summary>
+    /// <summary>Reads a file as Latin-1 text, with one character per byte.</summary>
     public static string Content(this IDisk disk, string name)
     {
         using IDiskFile file = disk.Open(name);

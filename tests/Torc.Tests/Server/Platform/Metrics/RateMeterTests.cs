@@ -9,10 +9,10 @@ public sealed class RateMeterTests
     {
         var meter = new RateMeter(counters: 2);
         meter.Look(5_000_000, 1_000, 7);
-        (meter[0], meter[1]).ShouldBe((0, 0), "what was there before the first look says nothing");
+        (meter[0], meter[1]).ShouldBe((0, 0), "the first sample only sets the baseline");
         meter.Look(5_500_000, 1_200, 7);
         (meter[0], meter[1]).ShouldBe((400, 0));
         meter.Look(7_500_000, 1_300, 6);
-        (meter[0], meter[1]).ShouldBe((50, 0), "a counter that began anew has no negative rate");
+        (meter[0], meter[1]).ShouldBe((50, 0), "a counter reset must not give a negative rate");
     }
 }

@@ -17,7 +17,7 @@ public sealed class IdleMemoryTrimmerTests
     public void After_a_burst_memory_is_given_back_within_a_minute_and_then_there_is_rest()
     {
         Pass(seconds: 10, megaBytesEach: 100);
-        _collectedAt.ShouldBeEmpty("the runtime collects by itself while much is allocated");
+        _collectedAt.ShouldBeEmpty("the runtime collects by itself while the allocation rate is high");
         Pass(seconds: 60, megaBytesEach: 0);
         _collectedAt.Count.ShouldBe(2);
         Pass(seconds: 3_600, megaBytesEach: 0);

@@ -56,7 +56,7 @@ public sealed class LiveSettingsTests
         live.Now.Get(SettingTable.MaxClients).ShouldBe(6);
     }
 
-    /// <summary>An editor on a full disk leaves such a file; to take it at its word would take the password away.</summary>
+    /// <summary>An editor on a full disk can leave an empty file, and applying it would remove the password.</summary>
     [Fact]
     public void A_file_that_was_emptied_changes_nothing()
     {
@@ -101,7 +101,7 @@ public sealed class LiveSettingsTests
         File.ReadAllText(file).ShouldBe("maxclients = abc\n");
     }
 
-    /// <summary>Nodes with one and nodes without refuse each other.</summary>
+    /// <summary>Nodes with a secret and nodes without one refuse each other's connections.</summary>
     [Fact]
     public void A_cluster_gets_no_secret_while_it_runs() =>
         Start().Configure(Wishes(("cluster-secret", "a secret of some length")))!.ShouldContain("Stop all nodes");

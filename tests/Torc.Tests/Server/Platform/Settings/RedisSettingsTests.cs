@@ -7,15 +7,19 @@ using Torc.Server.Platform.Settings;
 
 namespace Torc.Tests.Server.Platform.Settings;
 
-/// <summary>CONFIG SET of what programs for Redis set when they start.</summary>
+/// <summary>Tests CONFIG SET with the Redis parameters that applications commonly set at startup.</summary>
 public sealed class RedisSettingsTests
 {
     private readonly LiveSettings _live = new(
-        SettingSources.Read(new Dictionary<string, string> { ["cluster-secret"] = "the secret of this test" }, new Dictionary<string, string>(), null), static () => throw new NotSupportedException());
+        SettingSources.Read(
+            new Dictionary<string, string> { ["cluster-secret"] = "the secret of this test" },
+            new Dictionary<string, string>(), null),
+            static () => throw new NotSupportedException());
 
     private readonly ProcessEnvironment _process;
 
-    public RedisSettingsTests() => _process = new ProcessEnvironment(_live, clusterPort: 0, new ClientRegistry(), static () => new StorageTotals { Shards = [] });
+    public RedisSettingsTests() => _process = new ProcessEnvironment(
+        _live, clusterPort: 0, new ClientRegistry(), static () => new StorageTotals { Shards = [] });
 
     [Theory]
     [InlineData("min-replicas-to-write", "0", null)]
@@ -33,7 +37,9 @@ public sealed class RedisSettingsTests
             Set((name, value))!.ShouldContain(problem);
     }
 
-    /// <summary>Of the secret only that there is one is shown: that must not become the secret.</summary>
+    /// <summary>
+    /// CONFIG GET shows a placeholder for the cluster secret. Setting that placeholder must not replace the secret.
+    /// </summary>
     [Fact]
     public void Everything_can_be_set_to_what_is_shown()
     {
@@ -69,5 +75,6 @@ public sealed class RedisSettingsTests
     public void A_setting_that_comes_twice_is_refused_whatever_it_is() =>
         Set(("maxmemory", "1"), ("maxmemory", "2"))!.ShouldContain("duplicate");
 
-    private string? Set(params (string Name, string Value)[] wishes) => _process.Configure([.. wishes.Select(static wish => KeyValuePair.Create(wish.Name, wish.Value))]);
+    private string? Set(params (string Name, string Value)[] wishes) =>
+        _process.Configure([.. wishes.Select(static wish => KeyValuePair.Create(wish.Name, wish.Value))]);
 }

@@ -17,7 +17,9 @@ public sealed class SettingSourcesTests
         values.FirstNodes.ToString().ShouldBe("127.0.0.1:7379");
         values.PlaceAmongFirstNodes.ShouldBe(0);
         SettingTable.All.Select(static setting => setting.Name).Distinct().Count().ShouldBe(SettingTable.All.Count);
-        SettingTable.All.Count.ShouldBe(typeof(SettingTable).Assembly.GetTypes().SelectMany(static type => type.GetFields()).Count(static field => field.IsStatic && field.FieldType.IsAssignableTo(typeof(Setting))));
+        SettingTable.All.Count.ShouldBe(typeof(SettingTable).Assembly.GetTypes()
+            .SelectMany(static type => type.GetFields())
+            .Count(static field => field.IsStatic && field.FieldType.IsAssignableTo(typeof(Setting))));
     }
 
     [Fact]
@@ -74,7 +76,8 @@ public sealed class SettingSourcesTests
         for (int i = 0; i < ports.Length; i++)
             options[ports[i]] = $"{30001 + i}";
         values = SettingSources.Read(options, None, null);
-        (values.PeerAddress.Port, values.AdvertisedHttpPort, values.AdvertisedClusterPort(16379), values.AdvertisedClusterPort(0)).ShouldBe((30001, 30002, 30003, 0));
+        (values.PeerAddress.Port, values.AdvertisedHttpPort,
+            values.AdvertisedClusterPort(16379), values.AdvertisedClusterPort(0)).ShouldBe((30001, 30002, 30003, 0));
     }
 
     [Theory]
@@ -112,7 +115,10 @@ public sealed class SettingSourcesTests
     public void An_empty_name_of_a_file_is_a_mistake(string file) =>
         Should.Throw<SettingException>(() => SettingSources.Read(None, None, file)).Message.ShouldStartWith("config (option --config) is empty");
 
-    /// <summary>docker's --env-file keeps quotes and comments, a Kubernetes secret made from a file its last line's end.</summary>
+    /// <summary>
+    /// Docker's --env-file keeps quotes and comments in a value, and a Kubernetes secret that is created from a file
+    /// keeps the trailing newline.
+    /// </summary>
     [Theory]
     [InlineData("TORC_DATA", "\"/x/db\"", "/x/db")]
     [InlineData("TORC_DATA", "/x/db # main", "/x/db")]
@@ -129,7 +135,9 @@ public sealed class SettingSourcesTests
     [Fact]
     public void Two_passwords_count_while_one_is_changed_and_one_has_to_be_the_first()
     {
-        SettingSources.Read(new Dictionary<string, string> { ["requirepass"] = "new", ["requirepass-previous"] = "old" }, None, null).Passwords.Count.ShouldBe(2);
+        SettingSources.Read(
+            new Dictionary<string, string> { ["requirepass"] = "new", ["requirepass-previous"] = "old" }, None, null)
+            .Passwords.Count.ShouldBe(2);
         Should.Throw<SettingException>(() => SettingSources.Read(new Dictionary<string, string> { ["requirepass-previous"] = "old" }, None, null))
             .Message.ShouldContain("it requires requirepass, which is empty");
     }
@@ -172,7 +180,8 @@ public sealed class SettingSourcesTests
     [Fact]
     public void A_node_that_is_not_in_the_list_or_has_no_name_in_it_is_refused()
     {
-        Should.Throw<SettingException>(() => SettingSources.Read(new Dictionary<string, string> { ["first-nodes"] = "a:1,b:1" }, None, null).CheckPlaceAmongFirstNodes())
+        Should.Throw<SettingException>(() => SettingSources.Read(
+            new Dictionary<string, string> { ["first-nodes"] = "a:1,b:1" }, None, null).CheckPlaceAmongFirstNodes())
             .Message.ShouldContain("127.0.0.1:7379 is not in a:1,b:1");
         Should.Throw<SettingException>(() => SettingSources.Read(new Dictionary<string, string> { ["first-nodes"] = "a:1", ["bind"] = "0.0.0.0" }, None, null))
             .Message.ShouldStartWith("advertise");

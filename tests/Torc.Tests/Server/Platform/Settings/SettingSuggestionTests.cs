@@ -18,7 +18,7 @@ public sealed class SettingSuggestionTests
         SettingSources.Read(None, new Dictionary<string, string> { [variable] = "1" }, null).Warnings
             .ShouldBe([$"the environment variable {variable} is not a setting and is ignored. Did you mean {meant}?"]);
 
-    /// <summary>Found in the sources, so that a tool's next variable is looked at too.</summary>
+    /// <summary>The names are collected from the source files, so that newly added variables are checked too.</summary>
     [Fact]
     public void Variables_of_Torcs_own_tests_and_tools_are_nobodys_mistake()
     {

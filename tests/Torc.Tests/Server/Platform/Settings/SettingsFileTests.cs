@@ -62,7 +62,10 @@ public sealed class SettingsFileTests : IDisposable
         Should.Throw<SettingException>(() => SettingSources.Read(None, None, Path)).Message.ShouldContain("Save it as UTF-8");
     }
 
-    /// <summary>The first version took all of it: whoever gives it still gets in, and nobody else does.</summary>
+    /// <summary>
+    /// Torc's first version treated quotes and trailing comments as part of the password. That form must still
+    /// authenticate after an upgrade, in addition to the parsed password.
+    /// </summary>
     [Theory]
     [InlineData("requirepass = s3cret", "s3cret")]
     [InlineData("requirepass = pass#word", "pass#word")]

@@ -4,7 +4,9 @@ using Torc.Tests.Architecture;
 
 namespace Torc.Tests.Server.Platform.Settings;
 
-/// <summary>The page of settings is written from their table: set TORC_REWRITE_GOLDEN=1 to write it anew.</summary>
+/// <summary>
+/// Generates docs/operations/settings.md from the table of settings. Set TORC_REWRITE_GOLDEN=1 to update the page.
+/// </summary>
 public sealed class SettingsPageTests
 {
     [Fact]
@@ -62,7 +64,9 @@ public sealed class SettingsPageTests
         {
             page.Append($"\n## {group.Key}\n\n| setting | default | range | meaning | counts |\n| --- | --- | --- | --- | --- |\n");
             foreach (Setting setting in group)
-                page.Append($"| `{setting.Name}` | {Code(setting.Default)} | {setting.Range.Replace("|", "\\|")} | {setting.Meaning} | {(setting.IsLive ? "at once" : setting.IsFixed ? "made" : "start")} |\n");
+                page.Append(
+                    $"| `{setting.Name}` | {Code(setting.Default)} | {setting.Range.Replace("|", "\\|")} | "
+                    + $"{setting.Meaning} | {(setting.IsLive ? "at once" : setting.IsFixed ? "made" : "start")} |\n");
         }
         return page.ToString();
     }

@@ -45,7 +45,10 @@ public sealed class AcceptLoopTests : IAsyncDisposable
     [Fact]
     public async Task What_fails_for_one_visitor_does_not_end_it_and_takes_no_place()
     {
-        foreach (Exception failure in (Exception[])[new SocketException((int)SocketError.NotConnected), new InvalidOperationException("no memory for it"), new SocketException((int)SocketError.TooManyOpenSockets)])
+        foreach (Exception failure in (Exception[])[
+            new SocketException((int)SocketError.NotConnected),
+            new InvalidOperationException("no memory for it"),
+            new SocketException((int)SocketError.TooManyOpenSockets)])
         {
             _next = failure;
             Task<ConnectionContext?> accepting = _loop.AcceptAsync().AsTask();

@@ -7,7 +7,7 @@ public sealed class EventLoopTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>A walk over all keys: each answer brings the next question.</summary>
+    /// <summary>Models a scan of all keys, where each step schedules the next step.</summary>
     [Fact]
     public void Turns_that_bring_turns_let_others_come_between()
     {
@@ -21,11 +21,11 @@ public sealed class EventLoopTests
         loop.Post(came.Set);
         bool hasCome = came.Wait(Patience);
         walk.IsOver = true;
-        hasCome.ShouldBeTrue("nobody else is served");
+        hasCome.ShouldBeTrue("other work was starved");
         failure.ShouldBeNull();
     }
 
-    /// <summary>Every disk read that finishes posts its shard.</summary>
+    /// <summary>Each completed disk read posts its shard to the event loop, so duplicate posts are common.</summary>
     [Fact]
     public void Work_that_is_posted_repeatedly_runs_once_in_a_round()
     {

@@ -4,7 +4,7 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Tests.Server.Platform.Sockets;
 
-/// <summary>Every lookup is answered by the test, and every address is on loopback.</summary>
+/// <summary>Uses a fake DNS resolver, and connects only to loopback addresses.</summary>
 public sealed class HostDialerTests : IDisposable
 {
     private const string Host = "peer.invalid";

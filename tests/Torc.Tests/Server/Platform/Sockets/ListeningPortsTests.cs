@@ -7,13 +7,16 @@ namespace Torc.Tests.Server.Platform.Sockets;
 
 public sealed class ListeningPortsTests
 {
-    /// <summary>Of two nodes that start at the same moment one gets the ports, and the other one names the first that it cannot have.</summary>
+    /// <summary>
+    /// If two nodes start at the same time, one gets the ports, and the other reports the first port that is in use.
+    /// </summary>
     [Fact]
     public void Ports_that_were_found_free_stay_taken_until_they_are_used()
     {
         SettingValues settings = OnFreePorts();
         using (ListeningPorts.Take(settings))
-            Should.Throw<SettingException>(() => ListeningPorts.Take(settings)).Message.ShouldContain($"{settings.Get(SettingTable.Port)} is in use by another process");
+            Should.Throw<SettingException>(() => ListeningPorts.Take(settings))
+                .Message.ShouldContain($"{settings.Get(SettingTable.Port)} is in use by another process");
         ListeningPorts.Take(settings).Dispose();
     }
 
@@ -23,7 +26,8 @@ public sealed class ListeningPortsTests
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         int port = ((IPEndPoint)taken.LocalEndpoint).Port;
-        int below = port > 20_000 ? port - 10_000 : port + 10_000; // the port for all clients from which it follows
+        // Find the client port whose default cluster port is the occupied port.
+        int below = port > 20_000 ? port - 10_000 : port + 10_000;
         if (SettingValues.AutomaticClusterPort(below) != port)
             below = port + 10_000;
         SettingValues.AutomaticClusterPort(below).ShouldBe(port);
@@ -33,7 +37,9 @@ public sealed class ListeningPortsTests
             ports.ClusterPortProblem.ShouldContain($"{port} is in use by another process");
         }
         Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts(("cluster-port", $"{port}")))).Message.ShouldStartWith("cluster-port");
-        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts(("cluster-port", $"{port + 1}"), ("advertise", $"db1:{port + 1}")))).Message.ShouldContain("--advertise-cluster-port");
+        Should.Throw<SettingException>(
+            () => ListeningPorts.Take(OnFreePorts(("cluster-port", $"{port + 1}"), ("advertise", $"db1:{port + 1}"))))
+            .Message.ShouldContain("--advertise-cluster-port");
         using ListeningPorts none = ListeningPorts.Take(OnFreePorts(("cluster-port", "off")));
         (none.ClusterPort, none.ClusterPortProblem).ShouldBe((0, ""));
     }
@@ -100,7 +106,9 @@ public sealed class ListeningPortsTests
         string[] names = [SettingTable.Port.Name, SettingTable.PeerPort.Name, SettingTable.HttpPort.Name];
         TcpListener[] free = [.. names.Select(static _ => new TcpListener(IPAddress.Loopback, 0))];
         Array.ForEach(free, static listener => listener.Start());
-        Dictionary<string, string> ports = names.Zip(free, static (name, listener) => (name, ((IPEndPoint)listener.LocalEndpoint).Port.ToString())).ToDictionary();
+        Dictionary<string, string> ports = names
+            .Zip(free, static (name, listener) => (name, ((IPEndPoint)listener.LocalEndpoint).Port.ToString()))
+            .ToDictionary();
         Array.ForEach(free, static listener => listener.Dispose());
         foreach ((string name, string value) in others)
             ports[name] = value;

@@ -8,25 +8,35 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Tests.Server.Platform.Sockets;
 
-/// <summary>Where the system allows io_uring; elsewhere the same as the next.</summary>
+/// <summary>Runs the transport tests on io_uring, or on epoll if the system does not allow io_uring.</summary>
 public sealed class RingTransportTests() : LoopTransportTests(RingQueue.InputBuffers);
 
-/// <summary>More sockets have input at once than the ring has buffers, which mostly takes a burst.</summary>
+/// <summary>
+/// Runs the transport tests with very few io_uring buffers, so that the buffers run out as they would in a burst of
+/// input.
+/// </summary>
 public sealed class SmallRingTransportTests() : LoopTransportTests(ringBuffers: 4);
 
-/// <summary>As on a system that does not allow io_uring.</summary>
+/// <summary>Runs the transport tests on epoll, the fallback for systems that do not allow io_uring.</summary>
 public sealed class EpollTransportTests() : LoopTransportTests(ringBuffers: 0);
 
-/// <summary>Event loops as a transport: every byte arrives once and in order, whatever thread reads, and every end is noticed.</summary>
+/// <summary>
+/// Tests the socket transport of the event loops. Every byte must arrive once and in order, whichever thread reads it,
+/// and every disconnect must be detected.
+/// </summary>
 public abstract class LoopTransportTests : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private readonly TaskCompletionSource<Exception> _failed = new();
     private readonly LoopTransport _transport;
 
-    protected LoopTransportTests(int ringBuffers) => _transport = new LoopTransport(2, static () => new Instant(1, 1), ringBuffers, error => _failed.TrySetResult(error));
+    protected LoopTransportTests(int ringBuffers) => _transport =
+        new LoopTransport(2, static () => new Instant(1, 1), ringBuffers, error => _failed.TrySetResult(error));
 
-    /// <summary>What follows a read runs on the loop, the end of a test included, and a loop cannot wait for its own end.</summary>
+    /// <summary>
+    /// Yields before disposing. The continuation of a read, which may include the end of the test, runs on the event
+    /// loop, and a loop cannot join its own thread.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
@@ -70,7 +80,7 @@ public abstract class LoopTransportTests : IAsyncDisposable
         Text(first).ShouldBe("ab");
         input.AdvanceTo(first.Buffer.GetPosition(1), first.Buffer.End);
         ValueTask<ReadResult> next = input.ReadAsync();
-        next.IsCompleted.ShouldBeFalse("all of it was looked at");
+        next.IsCompleted.ShouldBeFalse("all buffered bytes were examined");
         client.Send("cd"u8);
         ReadResult second = await next.AsTask().WaitAsync(Patience);
         Text(second).ShouldBe("bcd");
@@ -131,7 +141,7 @@ public abstract class LoopTransportTests : IAsyncDisposable
         (Socket client, ConnectionContext server) = await Connect();
         Task serving = Task.Run(async () =>
         {
-            // What follows the read runs on the loop.
+            // Read first, so that the writes below run on the event loop.
             server.Transport.Input.AdvanceTo((await server.Transport.Input.ReadAsync()).Buffer.End);
             for (int i = 0; i < pieces; i++)
             {
@@ -142,7 +152,7 @@ public abstract class LoopTransportTests : IAsyncDisposable
             await server.DisposeAsync();
         });
         client.Send("x"u8);
-        (await Task.WhenAny(serving, Task.Delay(300))).ShouldNotBe(serving, "the network takes so much that nobody reads");
+        (await Task.WhenAny(serving, Task.Delay(300))).ShouldNotBe(serving, "writes must block until the client reads");
         byte[] piece = new byte[pieceBytes];
         for (int i = 0; i < pieces; i++)
         {
@@ -239,7 +249,10 @@ public abstract class LoopTransportTests : IAsyncDisposable
         return (client, (await accepting)!);
     }
 
-    /// <summary>Not in the context of the test: what follows a read runs on the loop then, as the commands of clients do.</summary>
+    /// <summary>
+    /// Runs the echo outside the test's synchronization context, so that read continuations run on the event loop, as
+    /// they do in the server.
+    /// </summary>
     private static Task StartEcho(ConnectionContext connection, bool readsElsewhere) => Task.Run(() => Echo(connection, readsElsewhere));
 
     private static async Task Echo(ConnectionContext connection, bool readsElsewhere)

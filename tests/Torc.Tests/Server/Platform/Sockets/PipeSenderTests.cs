@@ -67,7 +67,10 @@ public sealed class PipeSenderTests
         _ends.Count.ShouldBe(1);
     }
 
-    /// <summary>One that writes all its commands before it reads: nothing leaves before more was taken.</summary>
+    /// <summary>
+    /// A client that writes all its commands before it reads makes no progress unless the node buffers more replies for
+    /// it.
+    /// </summary>
     [Fact]
     public void With_more_that_may_wait_the_connection_is_not_behind_any_more()
     {

@@ -5,7 +5,10 @@ using Torc.Tests.Server.Cli.Shell;
 
 namespace Torc.Tests.Server.Platform.Text;
 
-/// <summary>What redis-cli 7.0 prints for the same replies; the system tests hold both beside each other on a real server.</summary>
+/// <summary>
+/// Checks that replies are formatted as redis-cli 7.0 prints them. The system tests also compare the two programs
+/// against a real server.
+/// </summary>
 public sealed class ReplyTextTests
 {
     [Theory]

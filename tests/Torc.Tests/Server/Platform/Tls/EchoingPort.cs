@@ -10,7 +10,10 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Tests.Server.Platform.Tls;
 
-/// <summary>A port on an event loop behind a <see cref="TlsListener"/>. It sends back whole lines, and leaves the rest unread.</summary>
+/// <summary>
+/// An echo server that runs on an event loop behind a <see cref="TlsListener"/>. It echoes complete lines, and leaves a
+/// partial line in the input buffer.
+/// </summary>
 internal sealed class EchoingPort : IAsyncDisposable
 {
     private readonly TaskCompletionSource<Exception> _failed = new();
@@ -32,10 +35,10 @@ internal sealed class EchoingPort : IAsyncDisposable
 
     internal HostAndPort Address => new("127.0.0.1", ((IPEndPoint)_listener.EndPoint).Port);
 
-    /// <summary>The last one that was taken.</summary>
+    /// <summary>The most recent connection that the TLS listener admitted.</summary>
     internal ConnectionContext? Served { get; private set; }
 
-    /// <summary>Reads that had to wait, and went on in the loop's thread.</summary>
+    /// <summary>The number of reads whose continuation ran on the event loop's thread.</summary>
     internal int ReadsOnLoop => Volatile.Read(ref _readsOnLoop);
 
     internal TaskCompletionSource Cancelled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -50,7 +53,7 @@ internal sealed class EchoingPort : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _listener.DisposeAsync();
-        await Task.Yield(); // A loop cannot wait for its own end.
+        await Task.Yield(); // Leave the event loop first, because it cannot join its own thread.
         Transport.Dispose();
         _failed.Task.IsCompleted.ShouldBeFalse();
     }

@@ -7,7 +7,9 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Tests.Server.Platform.Tls;
 
-/// <summary>An authority, the files of a node of it, and that node's log.</summary>
+/// <summary>
+/// A test certificate authority (CA), the certificate files of one node, and a log that tests can inspect.
+/// </summary>
 internal sealed class TestCertificates : IDisposable
 {
     internal static readonly TimeSpan Year = TimeSpan.FromDays(365);
@@ -38,14 +40,14 @@ internal sealed class TestCertificates : IDisposable
 
     internal CertificatePair Client(string name) => Authority.ForClient(name, DateTimeOffset.UtcNow, Year);
 
-    /// <summary>As the node's own.</summary>
+    /// <summary>Writes the pair to the node's certificate and key files.</summary>
     internal void Put(CertificatePair pair)
     {
         File.WriteAllText(CertificateFile, pair.Certificate);
         File.WriteAllText(KeyFile, pair.Key);
     }
 
-    /// <param name="more">Each is name=value.</param>
+    /// <param name="more">Additional settings, each in the form name=value.</param>
     internal SettingValues Settings(params string[] more)
     {
         var options = new Dictionary<string, string> { ["tls-cert-file"] = CertificateFile, ["tls-key-file"] = KeyFile, ["tls-ca-cert-file"] = AuthorityFile };
@@ -54,7 +56,9 @@ internal sealed class TestCertificates : IDisposable
         return SettingSources.Read(options, new Dictionary<string, string>(), null);
     }
 
-    /// <summary>A client that believes the authority, and shows this certificate or none.</summary>
+    /// <summary>
+    /// Creates a TLS client that trusts the test CA, and presents the given certificate if it is not null.
+    /// </summary>
     internal TlsClient Dialling(CertificatePair? own = null) => new(
         [X509Certificate2.CreateFromPem(Authority.Pair.Certificate)], "the test's",
         own is null ? null : SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(own.Certificate, own.Key), null, offline: true));

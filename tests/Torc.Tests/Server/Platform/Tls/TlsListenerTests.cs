@@ -12,7 +12,10 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Tests.Server.Platform.Tls;
 
-/// <summary>Real handshakes on an event loop: who is taken, what the others are told, and that every byte arrives.</summary>
+/// <summary>
+/// Runs real TLS handshakes on an event loop, to check which connections are accepted, which errors the rejected
+/// connections get, and that data arrives intact.
+/// </summary>
 public sealed class TlsListenerTests : IDisposable
 {
     private const string Required = "tls-mode=required", Optional = "tls-mode=optional";
@@ -34,7 +37,8 @@ public sealed class TlsListenerTests : IDisposable
         received.AsSpan().SequenceEqual(sent).ShouldBeTrue();
 
         client.Write("last\n"u8);
-        await client.ShutdownAsync(); // not beside a read: SslStream takes no lock for it
+        // This must not overlap a read, because SslStream does not synchronize shutdown with reads.
+        await client.ShutdownAsync();
         using var rest = new StreamReader(client);
         (await rest.ReadToEndAsync().WaitAsync(Patience)).ShouldBe("last\n");
     }
@@ -49,7 +53,8 @@ public sealed class TlsListenerTests : IDisposable
         int before = port.ReadsOnLoop;
         for (int i = 0; i < requests; i++)
             Ask(client, $"{i}").ShouldBe($"{i}");
-        port.ReadsOnLoop.ShouldBeGreaterThan(before + (requests * 9 / 10), "only the first ones may go on where the handshake ended");
+        port.ReadsOnLoop.ShouldBeGreaterThan(
+            before + (requests * 9 / 10), "only the first few reads may continue on the handshake's thread");
 
         client.Write("half "u8);
         port.Served!.Transport.Input.CancelPendingRead();
@@ -141,7 +146,8 @@ public sealed class TlsListenerTests : IDisposable
         Ask(foreign, "hello").ShouldStartWith("-DENIED");
         await using SslStream known = Greet(port, _files.Client("billing"));
         Ask(known, "hello").ShouldBe("hello");
-        port.Served.Features.Get<CertificateIdentity>().ShouldBe(new CertificateIdentity(null), "no setting makes it a user");
+        port.Served.Features.Get<CertificateIdentity>()
+            .ShouldBe(new CertificateIdentity(null), "tls-auth-clients-user is off, so the certificate names no user");
     }
 
     [Fact]
@@ -198,7 +204,9 @@ public sealed class TlsListenerTests : IDisposable
         TlsPolicy policy = TlsPolicy.Load(own.Settings(dialler));
         var tls = new PeerTls(() => policy, new OpenConnections(), own.Log);
 
-        string ended = await Task.Run(() => tls.Dial(port.Address, () => Task.FromResult(port.Transport.Adopt(port.Connect().Socket)), Exchange, default)).WaitAsync(Patience);
+        string ended = await Task.Run(() => tls.Dial(
+            port.Address, () => Task.FromResult(port.Transport.Adopt(port.Connect().Socket)), Exchange, default))
+            .WaitAsync(Patience);
 
         ended.ShouldStartWith(outcome);
         own.Logged.Contains("it refused this node").ShouldBe(!isOfSameAuthority);
@@ -212,7 +220,8 @@ public sealed class TlsListenerTests : IDisposable
         }
     }
 
-    private static CertificatePair Foreign() => CertificateAuthority.Make(DateTimeOffset.UtcNow).ForClient("billing", DateTimeOffset.UtcNow, TestCertificates.Year);
+    private static CertificatePair Foreign() => CertificateAuthority.Make(DateTimeOffset.UtcNow)
+        .ForClient("billing", DateTimeOffset.UtcNow, TestCertificates.Year);
 
     private static string Ask(Stream connection, string line)
     {

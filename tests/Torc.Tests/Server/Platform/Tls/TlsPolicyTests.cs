@@ -6,7 +6,10 @@ using Torc.Server.Platform.Tls;
 
 namespace Torc.Tests.Server.Platform.Tls;
 
-/// <summary>A node's settings and files: what is wrong with them is one line, and changes nothing while it runs.</summary>
+/// <summary>
+/// Tests loading and reloading a node's TLS settings and files. A problem is reported in one line, and a running node
+/// keeps its previous configuration.
+/// </summary>
 public sealed class TlsPolicyTests : IDisposable
 {
     private const string Required = "tls-mode=required";
@@ -57,7 +60,9 @@ public sealed class TlsPolicyTests : IDisposable
             (good with { Certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" }, "contains a damaged certificate"),
             (_files.Authority.ForNode(["db1"], TestCertificates.LongAgo, TestCertificates.Year), "'db1' expired on"),
             (_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow.AddDays(1), TestCertificates.Year), "'db1' is not valid until"),
-            (CertificateAuthority.Make(DateTimeOffset.UtcNow).ForNode(["db1"], DateTimeOffset.UtcNow, TestCertificates.Year), "which is not among the CAs in tls-ca-cert-file"),
+            (CertificateAuthority.Make(DateTimeOffset.UtcNow)
+                .ForNode(["db1"], DateTimeOffset.UtcNow, TestCertificates.Year),
+                "which is not among the CAs in tls-ca-cert-file"),
             (_files.Client("billing"), "contains the client certificate"),
             (SelfSigned(bits: 1_024), "RSA with at least 2048 bits"),
             (SelfSigned(bits: 2_048), "must include serverAuth and clientAuth"),
@@ -94,7 +99,7 @@ public sealed class TlsPolicyTests : IDisposable
         CertificatePair next = _files.Node("db2");
         File.WriteAllText(_files.CertificateFile, next.Certificate);
         keeper.Look(DateTime.UtcNow);
-        keeper.HasBadFiles.ShouldBeFalse("the key may be about to follow");
+        keeper.HasBadFiles.ShouldBeFalse("the matching key may not have been written yet");
         keeper.Look(DateTime.UtcNow);
         keeper.Look(DateTime.UtcNow);
         keeper.Now.ShouldBeSameAs(first);

@@ -6,7 +6,10 @@ using Torc.Server.Services.Backups.Uploads;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>Moments, and what may be removed, on the archive of one log that gains 100 bytes at 5, 15, 25… ms.</summary>
+/// <summary>
+/// Tests point-in-time restore and retention on the continuous archive of one log, which grows by 100 bytes at 5, 15,
+/// 25… ms. An archive consists of base snapshots and increments, which refer to uploaded chunks of the log.
+/// </summary>
 public sealed class ArchiveTests : IDisposable
 {
     private const int SegmentBytes = 4096;
@@ -24,7 +27,9 @@ public sealed class ArchiveTests : IDisposable
     public void Marks_say_where_the_log_ended_before_each_millisecond()
     {
         var turns = new TurnMarks(Map);
-        foreach ((long ms, long before, long after) in ((long, long, long)[])[(10, 0, 5), (10, 5, 9), (11, 9, 9), (12, 9, 20), (8, 20, 30), (14, 30, 40), (15, 40, 50)])
+        foreach ((long ms, long before, long after) in
+            ((long, long, long)[])[(10, 0, 5), (10, 5, 9), (11, 9, 9), (12, 9, 20), (8, 20, 30), (14, 30, 40),
+            (15, 40, 50)])
             turns.Note(ms, before, after, Map);
         long end = 50;
         byte[] marks = TimeMarks.Encode(turns.Take(13, ref end).Marks);
@@ -84,7 +89,9 @@ public sealed class ArchiveTests : IDisposable
         (await Pieces()).ShouldBe(before);
     }
 
-    /// <summary>An older version deletes the oldest files and appends new ones, but ignores the index.</summary>
+    /// <summary>
+    /// An older Torc version deletes the oldest archive files and appends new files without updating the index.
+    /// </summary>
     [Fact]
     public async Task An_outdated_or_damaged_index_changes_no_answer()
     {
@@ -127,7 +134,9 @@ public sealed class ArchiveTests : IDisposable
 
     private static int BytesAt(int ms) => 100 + (100 * ((ms + 4) / 10));
 
-    private Task Sweep(int oldestMs, IEnumerable<SegmentChunk>? inUse = null) => new RetentionSweep(_folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: false, inUse ?? [], long.MaxValue);
+    private Task Sweep(int oldestMs, IEnumerable<SegmentChunk>? inUse = null) =>
+        new RetentionSweep(_folder, Node, static () => Task.CompletedTask)
+        .Run(oldestMs, isArchiving: false, inUse ?? [], long.MaxValue);
 
     private async Task<string[]> Pieces() =>
         [.. (await _folder.Files(BackupFolder.PiecesOf(Node)).ToListAsync()).Select(static file => file.Name)];
@@ -155,15 +164,23 @@ public sealed class ArchiveTests : IDisposable
         return right;
     }
 
-    /// <summary>Bases at 10 and 31, stretches up to 60, a gap, and another run from 81 to 100.</summary>
+    /// <summary>
+    /// Writes base snapshots at 10 and 31 ms and increments up to 60 ms. After a gap, it writes a base snapshot at 81
+    /// ms and an increment up to 100 ms.
+    /// </summary>
     private async Task WriteArchive()
     {
         foreach (int ms in (int[])[10, 31, 81])
             await _folder.Write(new ArchiveFile(ms, ms).PathIn(Node), await Snapshot(ms));
         foreach ((int from, int to) in ((int, int)[])[(10, 20), (20, 30), (30, 50), (50, 60), (81, 100)])
         {
-            byte[] marks = TimeMarks.Encode(Enumerable.Range(from + 1, to - from).Where(static ms => ms % 10 == 5).Select(static ms => new TimeMark(ms, SegmentBytes + BytesAt(ms))));
-            await _folder.Write(new ArchiveFile(from, to).PathIn(Node), new ArchiveRange(from, to, [], [new ShardArchiveRange(SegmentBytes + BytesAt(from), marks, await Send(BytesAt(from), to))]));
+            byte[] marks = TimeMarks.Encode(Enumerable.Range(from + 1, to - from)
+                .Where(static ms => ms % 10 == 5)
+                .Select(static ms => new TimeMark(ms, SegmentBytes + BytesAt(ms))));
+            await _folder.Write(
+                new ArchiveFile(from, to).PathIn(Node),
+                new ArchiveRange(from, to, [],
+                [new ShardArchiveRange(SegmentBytes + BytesAt(from), marks, await Send(BytesAt(from), to))]));
         }
     }
 

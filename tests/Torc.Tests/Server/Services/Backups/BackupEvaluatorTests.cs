@@ -7,7 +7,7 @@ using Torc.Server.Services.Backups.Scheduling;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>When a backup is due, when it has ended, what it is worth, and when it goes.</summary>
+/// <summary>Tests when a backup is due, when it is finished, which partitions it covers, and when it expires.</summary>
 public sealed class BackupEvaluatorTests
 {
     private const long Hour = 3_600_000;
@@ -34,7 +34,9 @@ public sealed class BackupEvaluatorTests
     public void A_copy_that_was_not_whole_counts_for_nothing()
     {
         ClusterMap map = Samples.Map(3);
-        Coverage.Uncovered([Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])], Samples.Partitions, 1).ShouldBe([6, 7]);
+        Coverage.Uncovered(
+            [Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])],
+            Samples.Partitions, 1).ShouldBe([6, 7]);
     }
 
     [Fact]
@@ -170,6 +172,7 @@ public sealed class BackupEvaluatorTests
         absentees.Problem.ShouldBeEmpty();
     }
 
+    /// <summary>The cut is the point in time at which all nodes take their snapshots.</summary>
     [Theory]
     [InlineData(5L, 5L, 5L, 5L)]
     [InlineData(9L, 5L, 5L, 5L)]
@@ -214,9 +217,14 @@ public sealed class BackupEvaluatorTests
     }
 
     private static ClusterView View(ClusterMap map, params int[] down) =>
-        new(0, map, [.. map.Nodes.Select(node => new PeerState(node, !down.Contains(node.Id), [], 0, 0) { IsAlive = !down.Contains(node.Id) })], clockIsTrusted: true, MembershipState.Member);
+        new(0, map,
+            [.. map.Nodes.Select(node =>
+            new PeerState(node, !down.Contains(node.Id), [], 0, 0) { IsAlive = !down.Contains(node.Id) })],
+            clockIsTrusted: true, MembershipState.Member);
 
-    /// <summary>It is full, and may list nothing in one folder.</summary>
+    /// <summary>
+    /// A destination whose writes fail for lack of space. It lists the folder <c>unlisted</c> as empty.
+    /// </summary>
     private sealed class Faulty(IBackupDestination place, string? unlisted = null) : IBackupDestination
     {
         public string Address => place.Address;

@@ -2,12 +2,17 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>A destination in memory that pages its listings as S3 does, records requests and fails on demand.</summary>
+/// <summary>
+/// An in-memory backup destination that pages its listings as S3 does, records requests and fails on demand.
+/// </summary>
 internal sealed class FakeDestination(int pageFiles = 1_000) : IBackupDestination
 {
     private readonly Lock _gate = new();
 
-    /// <summary>The sorted names in each folder, deleted ones included. Lists keep a million names cheap.</summary>
+    /// <summary>
+    /// The sorted file names in each folder, including deleted files. Plain lists are used because they stay cheap with
+    /// a million names.
+    /// </summary>
     private readonly Dictionary<string, List<string>> _folders = [];
     private readonly HashSet<string> _deleted = [];
     private readonly Dictionary<string, byte[]> _contents = [];
@@ -16,16 +21,20 @@ internal sealed class FakeDestination(int pageFiles = 1_000) : IBackupDestinatio
 
     public string Address => "fake";
 
-    /// <summary>Each is a verb and a name, as in <c>GET a/b</c>.</summary>
+    /// <summary>The requests so far, each as a verb and a path, such as <c>GET a/b</c>.</summary>
     internal List<string> Requests { get; } = [];
 
-    /// <summary>Returns the failure of a request, or null. A read fails after it has delivered a byte.</summary>
+    /// <summary>
+    /// Returns the exception with which a request should fail, or null. A failing read delivers one byte first.
+    /// </summary>
     internal Func<string, BackupException?> Fault { get; set; } = static _ => null;
 
-    /// <summary>The content of the files that were added by name only.</summary>
+    /// <summary>Generates the content of files that were added with <see cref="AddName"/>.</summary>
     internal Func<string, byte[]> Generate { get; set; } = static _ => [];
 
-    /// <summary>The first request for which it is true is answered only after a second one has begun.</summary>
+    /// <summary>
+    /// Selects requests that must run in parallel. The first matching request blocks until a second one has started.
+    /// </summary>
     internal Func<string, bool> NeedsCompany { get; set; } = static _ => false;
 
     internal static BackupException Transient(string message = "503 SlowDown") => new(message) { IsTransient = true };

@@ -4,7 +4,9 @@ using Torc.Server.Services.Backups.Repository;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>What is in a place is read by later versions: a change needs a new format number.</summary>
+/// <summary>
+/// Freezes the backup file formats. Later versions must read existing backups, so a change needs a new format number.
+/// </summary>
 public sealed class FormatTests
 {
     private const string Log = """{"index":1,"endOffset":4200,"whole":[1,3],"segments":[{"name":"s","sequence":1,"bytes":104,"pieces":[{"name":"p","offset":0,"bytes":104}]}]}""";
@@ -14,7 +16,9 @@ public sealed class FormatTests
     {
         var log = new ShardSnapshot(1, 4200, [1, 3], [new StoredSegment("s", 1, 104, [new SegmentChunk("p", 0, 104)])]);
         ShouldBe(new NodeSnapshot("n", 2, 5, 4096, [1], [log]), $$"""{"folder":"n","id":2,"takenMs":5,"segmentBytes":4096,"map":"AQ==","shards":[{{Log}}]}""");
-        ShouldBe(new ArchiveRange(5, 6, [new ArchivedMap(6, [1])], [new ShardArchiveRange(64, [2], log)]), $$"""{"fromMs":5,"toMs":6,"maps":[{"atMs":6,"map":"AQ=="}],"shards":[{"fromOffset":64,"marks":"Ag==","log":{{Log}}}]}""");
+        ShouldBe(
+            new ArchiveRange(5, 6, [new ArchivedMap(6, [1])], [new ShardArchiveRange(64, [2], log)]),
+            $$"""{"fromMs":5,"toMs":6,"maps":[{"atMs":6,"map":"AQ=="}],"shards":[{"fromOffset":64,"marks":"Ag==","log":{{Log}}}]}""");
         ShouldBe(new Manifest("i", 1, 2, true, [new NodeOutcome("n", 2, "a", 3, 4, "")], [7]),
             """{"id":"i","askedMs":1,"endedMs":2,"isScheduled":true,"nodes":[{"folder":"n","id":2,"address":"a","bytes":3,"sentBytes":4,"problem":"","damage":"","isUnderWay":false,"doneBytes":0,"toldMs":0}],"uncovered":[7]}""");
         ShouldBe(new BackupRequest("i", 1, false), """{"id":"i","askedMs":1,"isScheduled":false}""");
@@ -57,12 +61,14 @@ public sealed class FormatTests
     [InlineData("5", null)]
     [InlineData("", null)]
     [InlineData("2000000000d", null)]
-    public void Durations_are_read_and_shown(string given, string? shown) => (TimeFormat.TryReadDuration(given, out long ms) ? TimeFormat.Duration(ms) : null).ShouldBe(shown);
+    public void Durations_are_read_and_shown(string given, string? shown) =>
+        (TimeFormat.TryReadDuration(given, out long ms) ? TimeFormat.Duration(ms) : null).ShouldBe(shown);
 
     private static void ShouldBe<T>(T value, string content)
     {
         byte[] file = ChecksummedJson.Encode(value);
-        Encoding.UTF8.GetString(file).ShouldBe($$"""{"format":1,"sha256":"{{ChecksummedJson.Checksum(Encoding.UTF8.GetBytes(content))}}","content":{{content}}}""" + "\n");
+        Encoding.UTF8.GetString(file).ShouldBe(
+            $$"""{"format":1,"sha256":"{{ChecksummedJson.Checksum(Encoding.UTF8.GetBytes(content))}}","content":{{content}}}""" + "\n");
         ChecksummedJson.Encode(ChecksummedJson.Decode<T>(file, "f")).ShouldBe(file);
     }
 }

@@ -5,8 +5,9 @@ using Torc.Server.Services.Backups.Scheduling;
 namespace Torc.Tests.Server.Services.Backups;
 
 /// <summary>
-/// Counts the requests against one node's archive after 30 days: an increment and a piece every five seconds, a base
-/// every six hours, and a gap on the tenth day. Listing either of its two folders takes 519 requests.
+/// Counts the object store requests that operations make on one node's 30-day backup archive. The archive has an
+/// increment and a log chunk every five seconds, a base snapshot every six hours, and a gap on the tenth day. Listing
+/// either of its two folders in full would take 519 requests.
 /// </summary>
 public sealed class LongArchiveTests(ITestOutputHelper output)
 {

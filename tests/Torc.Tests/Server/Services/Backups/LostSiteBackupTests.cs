@@ -7,7 +7,10 @@ using Torc.Server.Services.Backups.Scheduling;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>Node 0 has failed over. Node 1 is only cut off, and still writes to the backup destination.</summary>
+/// <summary>
+/// Tests backups after a data center failover. Node 0 is the survivor. Node 1 was declared lost, but is only
+/// partitioned away, and still writes to the backup destination.
+/// </summary>
 public sealed class LostSiteBackupTests : IDisposable
 {
     private const long StartMs = 1_790_000_000_000;

@@ -14,9 +14,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace Torc.Tests.Server.Services.Backups;
 
 /// <summary>
-/// One bucket on loopback, with the four S3 requests that Torc makes and the STS request for a web identity. It checks
-/// the access key, the region and the content's hashes. It is as strict as any real server: it requires Content-MD5 as
-/// a bucket with Object Lock does, and returns 404 for deleting a missing object as Google Cloud Storage does.
+/// A fake S3 server with one bucket, on loopback. It supports the four S3 requests that Torc makes and the STS request
+/// for a web identity, and checks the access key, the region and the content hashes. It is as strict as any real
+/// server: it requires Content-MD5 as a bucket with Object Lock does, and returns 404 for deleting a missing object as
+/// Google Cloud Storage does.
 /// </summary>
 internal sealed class S3StandIn : IDisposable
 {
@@ -26,10 +27,11 @@ internal sealed class S3StandIn : IDisposable
     private static readonly XNamespace Names = "http://s3.amazonaws.com/doc/2006-03-01/";
     private readonly WebApplication _web;
 
-    /// <param name="pageEntries">A list has at most so many.</param>
+    /// <param name="pageEntries">The maximum number of entries in one page of a listing.</param>
     internal S3StandIn(int pageEntries = 1_000, X509Certificate2? certificate = null)
     {
-        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true"); // also for the nodes that a test starts
+        // Node processes that a test starts inherit this variable.
+        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, port =>
         {
@@ -48,16 +50,20 @@ internal sealed class S3StandIn : IDisposable
 
     internal string LastHost { get; private set; } = "";
 
-    /// <summary>The answer to every request. Without a code it is a page of HTML, as from a proxy.</summary>
+    /// <summary>
+    /// If set, every request fails with this error. An empty code gives an HTML error page, as a proxy would send.
+    /// </summary>
     internal (int Status, string Code, string Message)? Refusal { get; set; }
 
-    /// <summary>Every request is answered with 503.</summary>
+    /// <summary>If true, every request fails with 503.</summary>
     internal bool IsDown { get; set; }
 
-    /// <summary>Every request is answered with a bare 404, as by a proxy that has no route to the bucket.</summary>
+    /// <summary>
+    /// If true, every request gets an empty 404 response, as from a proxy that has no route to the bucket.
+    /// </summary>
     internal bool IsUnrouted { get; set; }
 
-    /// <summary>So many of the next objects or listings that are read end a byte early.</summary>
+    /// <summary>The number of upcoming GET responses to truncate by one byte.</summary>
     internal int RepliesToBreak { get; set; }
 
     /// <summary>How far the server's clock is ahead. It refuses a request whose date is 15 minutes off.</summary>
@@ -66,7 +72,7 @@ internal sealed class S3StandIn : IDisposable
     /// <summary>The ETag of every object.</summary>
     internal string? ETag { get; set; }
 
-    /// <summary>The settings that lead here, by name.</summary>
+    /// <summary>The node settings that send backups to this server.</summary>
     internal Dictionary<string, string> Settings => new()
     {
         ["backup-place"] = $"s3://{Bucket}/some/prefix",
@@ -103,7 +109,7 @@ internal sealed class S3StandIn : IDisposable
         await context.Response.WriteAsync(reply.ToString());
     }
 
-    [SuppressMessage("Security", "CA5351", Justification = "The protocol has it.")]
+    [SuppressMessage("Security", "CA5351", Justification = "The S3 protocol uses MD5.")]
     private (int Status, string Code)? Check(HttpRequest request, string bucket, string key, byte[] content)
     {
         string signature = request.Headers.Authorization.ToString();
@@ -169,7 +175,9 @@ internal sealed class S3StandIn : IDisposable
     {
         (string Name, int Bytes)[] entries = [.. Objects.Where(file => file.Key.StartsWith(prefix, StringComparison.Ordinal))
             .Select(file => (Name: file.Key.IndexOf('/', prefix.Length) is >= 0 and int slash ? file.Key[..(slash + 1)] : file.Key, file.Value.Length))
-            .DistinctBy(static entry => entry.Name).Where(entry => string.CompareOrdinal(entry.Name, after) > 0).OrderBy(static entry => entry.Name, StringComparer.Ordinal)];
+            .DistinctBy(static entry => entry.Name)
+            .Where(entry => string.CompareOrdinal(entry.Name, after) > 0)
+            .OrderBy(static entry => entry.Name, StringComparer.Ordinal)];
         return new XElement(Names + "ListBucketResult",
             new XElement(Names + "IsTruncated", entries.Length > pageEntries),
             entries.Length > pageEntries ? new XElement(Names + "NextContinuationToken", entries[pageEntries - 1].Name) : null,

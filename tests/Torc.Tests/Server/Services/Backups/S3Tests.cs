@@ -7,7 +7,7 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>The requests that S3 gets, and how its failures are reported.</summary>
+/// <summary>Tests the requests that backups send to S3, and how S3 failures are reported.</summary>
 public sealed class S3Tests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -53,7 +53,9 @@ public sealed class S3Tests
         (await Should.ThrowAsync<BackupException>(() => place.ListPage("a", "", Token))).IsTransient.ShouldBeTrue();
     }
 
-    /// <summary>The library remembers a correction by endpoint, so each case has a host name of its own.</summary>
+    /// <summary>
+    /// The AWS SDK caches its clock correction per endpoint, so each case uses a different host name.
+    /// </summary>
     [Theory]
     [InlineData(1, "ahead.test")]
     [InlineData(-1, "behind.test")]
@@ -131,7 +133,9 @@ public sealed class S3Tests
         }
     }
 
-    /// <summary>Every connection goes to the stand-in, so no host name is looked up.</summary>
+    /// <summary>
+    /// Opens a destination whose connections all go to the fake server, so that no host name is resolved.
+    /// </summary>
     private static S3Destination Open(S3StandIn server, params (string Name, string Value)[] changes)
     {
         Dictionary<string, string> values = server.Settings;

@@ -7,6 +7,7 @@ using Torc.Server.Services.Backups.Uploads;
 
 namespace Torc.Tests.Server.Services.Backups;
 
+/// <summary>Builds cluster maps, snapshots and folders for backup tests.</summary>
 internal static class Samples
 {
     internal const int Partitions = 8;
@@ -14,9 +15,11 @@ internal static class Samples
     internal static int[] AllPartitions => [.. Enumerable.Range(0, Partitions)];
 
     internal static BackupFolder FolderIn(TemporaryDirectory directory) =>
-        new(new DirectoryDestination(Directory.CreateDirectory(directory.File("place")).FullName), BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        new(
+            new DirectoryDestination(Directory.CreateDirectory(directory.File("place")).FullName),
+            BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
 
-    /// <summary>Every node has a copy of everything.</summary>
+    /// <summary>Creates a cluster map in which every node is a replica of every partition.</summary>
     internal static ClusterMap Map(int nodes, ConsistencyLevel write = ConsistencyLevel.Quorum, int dataCentres = 1) => Planner.Create(
         [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo((ushort)id, $"host:{id + 1}", "host", 1, 2, $"dc{id % dataCentres}", "", 1, (ulong)id + 100))],
         Partitions, nodes, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, write)], out _);

@@ -8,8 +8,9 @@ using Torc.Tests.Node.Replication.Chunks;
 namespace Torc.Tests.Server.Services.Backups;
 
 /// <summary>
-/// A write was acknowledged by one replica and one hint. Whichever logs a backup has, and whenever each was cut, the
-/// backup must not be complete without that write.
+/// With a sloppy quorum, a write can be acknowledged by one replica and by a fallback node that stores a hint. A backup
+/// that lacks such a write must not be reported as complete, whichever nodes' logs it has and whenever each log was
+/// captured.
 /// </summary>
 public sealed class SloppyCoverageTests
 {
@@ -84,5 +85,6 @@ public sealed class SloppyCoverageTests
         return new Cut(cluster.Take(node), copy with { TakenMs = cluster.WallMs, Shards = [shard] });
     })];
 
+    /// <summary>One node's log at a point in time, with the snapshot metadata that describes it.</summary>
     private sealed record Cut(TakenLog Log, NodeSnapshot Copy);
 }

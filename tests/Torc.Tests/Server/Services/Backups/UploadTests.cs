@@ -9,7 +9,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>Segments of a real store on their way to a place, while compaction goes on.</summary>
+/// <summary>Uploads the log segments of a real store to a backup destination while compaction runs.</summary>
 public sealed class UploadTests : IDisposable
 {
     private const int SegmentBytes = 4096, Keys = 20;
@@ -134,7 +134,9 @@ public sealed class UploadTests : IDisposable
         _real = LibcDisk.OpenDirectory(_directory.File("shard"));
         _real.Retiring = (name, usedBytes) => _held.Retire(0, name, usedBytes);
         _disk = keys.IsEmpty ? _real : new EncryptedDisk(_real, keys, "shard");
-        ShardStore.Open(_disk, new StorageOptions { SegmentBytes = SegmentBytes, Durability = Durability.OperatingSystem }, Now, out ShardStore? store, out _).ShouldBe(OpenOutcome.Opened);
+        ShardStore.Open(
+            _disk, new StorageOptions { SegmentBytes = SegmentBytes, Durability = Durability.OperatingSystem },
+            Now, out ShardStore? store, out _).ShouldBe(OpenOutcome.Opened);
         _store = store!;
         Settle();
     }
@@ -145,7 +147,7 @@ public sealed class UploadTests : IDisposable
         _real.Dispose();
     }
 
-    /// <summary>Each overwrites all keys, which takes more than a segment.</summary>
+    /// <summary>Overwrites all keys once per round. One round fills more than a segment.</summary>
     private void WriteRounds(int rounds)
     {
         byte[] row = [.. Enumerable.Repeat((byte)'v', 300)];

@@ -9,7 +9,10 @@ using Torc.Tests.Server.Services.Scaling;
 
 namespace Torc.Tests.Server.Services.Healing;
 
-/// <summary>The pod torc-5 is pending. By default, its volume is on a machine whose Node is gone.</summary>
+/// <summary>
+/// Tests when self-healing may delete the PersistentVolumeClaim of the pending pod torc-5. By default, the pod's volume
+/// is on a machine whose Kubernetes Node object no longer exists.
+/// </summary>
 public sealed class KubernetesMachineCheckTests : IAsyncLifetime
 {
     private const int GraceSeconds = 300, IntervalSeconds = 30;

@@ -8,7 +8,9 @@ using Torc.Server.Services.Health;
 
 namespace Torc.Tests.Server.Services.Health;
 
-/// <summary>Clusters as node 0 sees them, with real maps.</summary>
+/// <summary>
+/// Tests the health verdict of <c>torc status</c>, using real cluster maps and node 0's view of the cluster.
+/// </summary>
 public sealed class VerdictTests
 {
     private const int Partitions = 64;
@@ -17,21 +19,46 @@ public sealed class VerdictTests
 
     private static Dictionary<string, (Func<NodeStatus, NodeStatus> Make, Severity Severity, string Title)> TroublesOfNodeOne { get; } = new()
     {
-        ["disk-full"] = (static node => node with { Problem = "the disk is full", Vitals = new() { IsDiskFull = true } }, Severity.Critical, "Node 1 has a full disk"),
-        ["memory-full"] = (static node => node with { Problem = "memory is full", Vitals = new() { IsMemoryFull = true } }, Severity.Critical, "Node 1 is out of memory"),
-        ["clock"] = (static node => node with { Problem = "its clock", Vitals = new() { ClockErrorMs = -2_000 } }, Severity.Warning, "Node 1 has a wrong clock"),
-        ["damage"] = (static node => node with { Problem = "1 damaged segments", Vitals = new() { DamagedSegments = 1 } }, Severity.Warning, "Node 1 has damaged files"),
-        ["disk-low"] = (static node => node with { Vitals = new() { DiskFreeBytes = 1 << 29, DiskSizeBytes = 1L << 34 } }, Severity.Warning, "Node 1 is running out of disk space"),
-        ["index-memory"] = (static node => node with { Vitals = new() { IndexPartsGivenUp = 1 } }, Severity.Warning, "Node 1 has too little memory for an index"),
+        ["disk-full"] = (
+            static node => node with { Problem = "the disk is full", Vitals = new() { IsDiskFull = true } },
+            Severity.Critical, "Node 1 has a full disk"),
+        ["memory-full"] = (
+            static node => node with { Problem = "memory is full", Vitals = new() { IsMemoryFull = true } },
+            Severity.Critical, "Node 1 is out of memory"),
+        ["clock"] = (
+            static node => node with { Problem = "its clock", Vitals = new() { ClockErrorMs = -2_000 } },
+            Severity.Warning, "Node 1 has a wrong clock"),
+        ["damage"] = (
+            static node => node with { Problem = "1 damaged segments", Vitals = new() { DamagedSegments = 1 } },
+            Severity.Warning, "Node 1 has damaged files"),
+        ["disk-low"] = (
+            static node => node with { Vitals = new() { DiskFreeBytes = 1 << 29, DiskSizeBytes = 1L << 34 } },
+            Severity.Warning, "Node 1 is running out of disk space"),
+        ["index-memory"] = (
+            static node => node with { Vitals = new() { IndexPartsGivenUp = 1 } },
+            Severity.Warning, "Node 1 has too little memory for an index"),
         ["replaced"] = (static node => node with { State = "replaced", Problem = "another process" }, Severity.Warning, "Node 1 is running twice"),
         ["not-ready"] = (static node => node with { Problem = "no more clients are accepted", Vitals = null }, Severity.Warning, "Node 1 is not ready"),
-        ["no-http"] = (static node => node with { State = "down", Problem = "no answer in time", Vitals = null }, Severity.Warning, "Node 1 is serving clients but not reporting its status"),
-        ["failures"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 10, 0, 0, 0) } }, Severity.Warning, "5% of requests failed in the last ten seconds"),
-        ["latency"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 0, 900, 1_500_000, 0) } }, Severity.Warning, "Node 1 is responding slowly"),
+        ["no-http"] = (
+            static node => node with { State = "down", Problem = "no answer in time", Vitals = null },
+            Severity.Warning, "Node 1 is serving clients but not reporting its status"),
+        ["failures"] = (
+            static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 10, 0, 0, 0) } },
+            Severity.Warning, "5% of requests failed in the last ten seconds"),
+        ["latency"] = (
+            static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 0, 900, 1_500_000, 0) } },
+            Severity.Warning, "Node 1 is responding slowly"),
         ["dc-behind"] = (static node => node with { RemoteDataCentres = [new("dc2", 42, 0)] }, Severity.Warning, "Data center dc2 is 42 s behind dc1"),
-        ["backup"] = (static node => node with { Vitals = new() { Backup = new(0, false, 0, 0, "the scheduled backup is overdue") } }, Severity.Warning, "Backups have a problem"),
-        ["catching-up"] = (static node => node with { State = "incomplete", Problem = "they catch up", IncompletePartitions = 3 }, Severity.Notice, "Node 1 is catching up"),
-        ["busy"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 1, 0, 0, 1.9) } }, Severity.Notice, "Node 1 is using all of its CPUs"),
+        ["backup"] = (
+            static node =>
+            node with { Vitals = new() { Backup = new(0, false, 0, 0, "the scheduled backup is overdue") } },
+            Severity.Warning, "Backups have a problem"),
+        ["catching-up"] = (
+            static node => node with { State = "incomplete", Problem = "they catch up", IncompletePartitions = 3 },
+            Severity.Notice, "Node 1 is catching up"),
+        ["busy"] = (
+            static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 1, 0, 0, 1.9) } },
+            Severity.Notice, "Node 1 is using all of its CPUs"),
         ["versions"] = (static node => node with { Version = "0.2.0" }, Severity.Notice, "Nodes run different versions"),
     };
 
@@ -114,7 +141,8 @@ public sealed class VerdictTests
 
     [Fact]
     public void The_keys_that_cannot_spare_another_copy_are_those_of_the_node_that_is_down() =>
-        Verdict.Of(Cluster(5, down: [4])).Findings.ShouldHaveSingleItem().Detail.ShouldContain($"{100.0 * Map(5).CountReplicasOn(4) / Partitions:0}% of the keys");
+        Verdict.Of(Cluster(5, down: [4])).Findings.ShouldHaveSingleItem().Detail
+            .ShouldContain($"{100.0 * Map(5).CountReplicasOn(4) / Partitions:0}% of the keys");
 
     [Fact]
     public void The_partitions_that_are_missing_a_replica_are_counted() =>
@@ -149,7 +177,8 @@ public sealed class VerdictTests
     {
         Verdict verdict = Verdict.Of(Cluster(3, down: [2], isCompleteHere: static partition => partition >= 16));
         (verdict.Severity, verdict.Summary).ShouldBe((Severity.Critical, "2 of 3 nodes are up. 25% of the keys have too few replicas."));
-        Verdict.Of(Cluster(3, level: ConsistencyLevel.All, isCompleteHere: static partition => partition >= 16)).Findings[0].Title.ShouldBe("16 of 64 partitions have too few replicas in sync");
+        Verdict.Of(Cluster(3, level: ConsistencyLevel.All, isCompleteHere: static partition => partition >= 16))
+            .Findings[0].Title.ShouldBe("16 of 64 partitions have too few replicas in sync");
     }
 
     [Theory]
@@ -165,7 +194,11 @@ public sealed class VerdictTests
 
     [Fact]
     public void A_twentieth_of_a_large_disk_is_room_enough_for_a_small_node() =>
-        Verdict.Of(With(Cluster(3), 1, static node => node with { DiskBytes = 1L << 30, Vitals = new() { DiskFreeBytes = 50L << 30, DiskSizeBytes = 1_000L << 30 } })).Findings.ShouldBeEmpty();
+        Verdict.Of(With(Cluster(3), 1, static node => node with
+        {
+            DiskBytes = 1L << 30,
+            Vitals = new() { DiskFreeBytes = 50L << 30, DiskSizeBytes = 1_000L << 30 }
+        })).Findings.ShouldBeEmpty();
 
     [Fact]
     public void A_node_that_answers_without_a_link_is_not_called_down() =>
@@ -178,7 +211,8 @@ public sealed class VerdictTests
         Changes(Cluster(3, down: [1])).ShouldBe(["replace 1 new:7379", ""]);
 
         static IEnumerable<string> Changes(ClusterStatus cluster) =>
-            Verdict.Of(cluster with { Outlook = cluster.Outlook! with { Candidates = ["new:7379"] } }).Findings.Select(static finding => string.Join(' ', finding.Change));
+            Verdict.Of(cluster with { Outlook = cluster.Outlook! with { Candidates = ["new:7379"] } })
+                .Findings.Select(static finding => string.Join(' ', finding.Change));
     }
 
     [Fact]
@@ -186,9 +220,12 @@ public sealed class VerdictTests
     {
         Finding going = Changing(Cluster(4)).Findings.ShouldHaveSingleItem();
         (going.Severity, going.Title, going.Detail).ShouldBe((Severity.Notice, "Join of node 3 is in progress", "5 of 30 partitions have moved. Wait."));
-        Changing(Cluster(4, down: [1])).Findings.Select(static finding => (finding.Kind, string.Join(' ', finding.Change))).ShouldBe([("node-down", ""), ("change-waits", "cancel")]);
+        Changing(Cluster(4, down: [1])).Findings
+            .Select(static finding => (finding.Kind, string.Join(' ', finding.Change)))
+            .ShouldBe([("node-down", ""), ("change-waits", "cancel")]);
 
-        static Verdict Changing(ClusterStatus cluster) => Verdict.Of(With(cluster with { Outlook = cluster.Outlook! with { IsChanging = true, Waits = ["Wait."] } }, 0,
+        static Verdict Changing(ClusterStatus cluster) => Verdict.Of(With(
+            cluster with { Outlook = cluster.Outlook! with { IsChanging = true, Waits = ["Wait."] } }, 0,
             static node => node with { Vitals = new() { Work = [new(Work.Change, "Join of node 3", 0) { Done = 5, Total = 30 }] } }));
     }
 
@@ -196,9 +233,14 @@ public sealed class VerdictTests
     public void Warnings_with_one_remedy_are_one_finding_and_come_after_what_is_worse()
     {
         ClusterStatus cluster = With(Cluster(3), 2, static node => node with { Vitals = new() { IsDiskFull = true } });
-        Verdict verdict = Verdict.Of(cluster with { Nodes = [.. cluster.Nodes.Select(static node => node with { Warnings = [$"clients are taken at {node.RespAddress}: all. Add a password"] })] });
+        Verdict verdict = Verdict.Of(cluster with
+        {
+            Nodes = [.. cluster.Nodes.Select(static node =>
+                node with { Warnings = [$"clients are taken at {node.RespAddress}: all. Add a password"] })]
+        });
         verdict.Findings.Select(static finding => finding.Kind).ShouldBe(["disk-full", Finding.Security]);
-        (verdict.Findings[1].Title, verdict.Findings[1].Detail, verdict.Findings[1].Advice).ShouldBe(("Nodes 0, 1 and 2 have a security warning", "Clients are taken at db0:6379: all.", "Add a password."));
+        (verdict.Findings[1].Title, verdict.Findings[1].Detail, verdict.Findings[1].Advice).ShouldBe(
+            ("Nodes 0, 1 and 2 have a security warning", "Clients are taken at db0:6379: all.", "Add a password."));
     }
 
     [Theory]
@@ -207,7 +249,10 @@ public sealed class VerdictTests
     [InlineData("joining", "This node is waiting to join")]
     [InlineData("removed", "This node was removed from its cluster")]
     public void A_node_that_is_no_member_tells_only_that(string state, string title) =>
-        Verdict.Of(With(Cluster(3, down: [1, 2]) with { Outlook = null }, 0, node => node with { State = state, Problem = "why" })).Findings.ShouldHaveSingleItem().Title.ShouldBe(title);
+        Verdict.Of(With(
+            Cluster(3, down: [1, 2]) with { Outlook = null }, 0,
+            node => node with { State = state, Problem = "why" }))
+            .Findings.ShouldHaveSingleItem().Title.ShouldBe(title);
 
     [Fact]
     public void The_verdict_comes_through_JSON_with_its_severity_as_a_word()
@@ -215,18 +260,26 @@ public sealed class VerdictTests
         ClusterStatus cluster = Cluster(3, down: [2]);
         string json = JsonSerializer.Serialize(cluster with { Verdict = Verdict.Of(cluster) }, StatusJson.Default.ClusterStatus);
         JsonElement.Parse(json).GetProperty("verdict").GetProperty("severity").GetString().ShouldBe("warning");
-        StatusCommand.LinesOf(JsonSerializer.Deserialize(json, StatusJson.Default.ClusterStatus)!.Verdict!).ShouldBe(StatusCommand.LinesOf(Verdict.Of(cluster)));
+        StatusCommand.LinesOf(JsonSerializer.Deserialize(json, StatusJson.Default.ClusterStatus)!.Verdict!)
+            .ShouldBe(StatusCommand.LinesOf(Verdict.Of(cluster)));
     }
 
     internal static ClusterMap Map(int nodes, ConsistencyLevel level = ConsistencyLevel.Quorum) => Planner.Create(
-        [.. Enumerable.Range(0, nodes).Select(static id => new NodeInfo((ushort)id, $"db{id}:7379", $"db{id}", 6379, 8379, "dc1", "rack1", 100, (ulong)id + 1))], Partitions, 3, [new KeyspaceSettings(0, level, level)], out _);
+        [.. Enumerable.Range(0, nodes).Select(static id =>
+            new NodeInfo((ushort)id, $"db{id}:7379", $"db{id}", 6379, 8379, "dc1", "rack1", 100, (ulong)id + 1))],
+            Partitions, 3, [new KeyspaceSettings(0, level, level)], out _);
 
-    private static ClusterStatus With(ClusterStatus cluster, int id, Func<NodeStatus, NodeStatus> change) => cluster with { Nodes = [.. cluster.Nodes.Select(node => node.Id == id ? change(node) : node)] };
+    private static ClusterStatus With(ClusterStatus cluster, int id, Func<NodeStatus, NodeStatus> change) =>
+        cluster with { Nodes = [.. cluster.Nodes.Select(node => node.Id == id ? change(node) : node)] };
 
-    private static ClusterStatus Cluster(int nodes, int[]? down = null, ConsistencyLevel level = ConsistencyLevel.Quorum, Func<int, bool>? isCompleteHere = null)
+    private static ClusterStatus Cluster(
+        int nodes, int[]? down = null, ConsistencyLevel level = ConsistencyLevel.Quorum,
+        Func<int, bool>? isCompleteHere = null)
     {
         ClusterMap map = Map(nodes, level);
-        var view = new ClusterView(0, map, [.. map.Nodes.Select(node => new PeerState(node, down?.Contains(node.Id) != true, [], 0, 0))], clockIsTrusted: true, MembershipState.Member);
+        var view = new ClusterView(
+            0, map, [.. map.Nodes.Select(node => new PeerState(node, down?.Contains(node.Id) != true, [], 0, 0))],
+            clockIsTrusted: true, MembershipState.Member);
         return new ClusterStatus
         {
             ClusterId = "x",
@@ -237,7 +290,8 @@ public sealed class VerdictTests
             Outlook = ClusterSummaries.Of(view, isCompleteHere ?? (static _ => true)),
             Nodes = [.. map.Nodes.Select(node => new NodeStatus
             {
-                Id = node.Id, State = view.IsUp(node.Id) ? "up" : "down", PeerAddress = node.PeerAddress, RespAddress = $"{node.Host}:6379", HttpAddress = $"{node.Host}:8379",
+                Id = node.Id, State = view.IsUp(node.Id) ? "up" : "down", PeerAddress = node.PeerAddress,
+                RespAddress = $"{node.Host}:6379", HttpAddress = $"{node.Host}:8379",
                 DataCentre = "dc1", Rack = "rack1", Weight = 100, Version = "0.1.0", Vitals = view.IsUp(node.Id) ? new() : null,
             })],
         };

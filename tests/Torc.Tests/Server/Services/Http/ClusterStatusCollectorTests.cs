@@ -44,7 +44,8 @@ public sealed class ClusterStatusCollectorTests
         JsonDocument.Parse(json).RootElement.EnumerateObject().Select(static property => property.Name).ShouldBe(
         [
             "id", "state", "peerAddress", "respAddress", "httpAddress", "clusterAddress", "dataCentre", "rack", "weight", "processId", "epoch", "keys", "bytes",
-            "diskBytes", "partitions", "incompletePartitions", "clients", "uptimeSeconds", "version", "durability", "storage", "remoteDataCentres", "problem", "warnings", "tls", "vitals",
+            "diskBytes", "partitions", "incompletePartitions", "clients", "uptimeSeconds", "version", "durability",
+            "storage", "remoteDataCentres", "problem", "warnings", "tls", "vitals",
         ]);
     }
 
@@ -69,11 +70,12 @@ public sealed class ClusterStatusCollectorTests
         ReplicationLag.Of(cluster).ShouldBe([("dc1", "dc2", 2.5, 120), ("dc1", "dc3", 0, 7), ("dc2", "dc1", 1, 0)]);
     }
 
-    /// <summary>What came later is not in the answer of a node of an older version.</summary>
+    /// <summary>The status from an older node lacks the fields that were added later.</summary>
     [Fact]
     public void An_answer_of_an_older_version_is_read()
     {
-        string node = JsonSerializer.Serialize(Node(0, "a:1"), StatusJson.Default.NodeStatus).Replace("\"remoteDataCentres\": [],", "", StringComparison.Ordinal);
+        string node = JsonSerializer.Serialize(Node(0, "a:1"), StatusJson.Default.NodeStatus)
+            .Replace("\"remoteDataCentres\": [],", "", StringComparison.Ordinal);
         node.ShouldNotContain("remoteDataCentres");
         JsonSerializer.Deserialize(node, StatusJson.Default.NodeStatus)!.RemoteDataCentres.ShouldBeEmpty();
         const string cluster = """{"clusterId":"x","epoch":1,"answeredBy":0,"replicationFactor":3,"partitions":4,"nodes":[]}""";

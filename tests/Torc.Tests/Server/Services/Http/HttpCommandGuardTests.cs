@@ -4,6 +4,10 @@ using Torc.Server.Services.Http;
 
 namespace Torc.Tests.Server.Services.Http;
 
+/// <summary>
+/// Tests which HTTP requests may run commands. A guest is a caller who needs no password. The mark is a custom header
+/// that the dashboard sends to prevent cross-site request forgery.
+/// </summary>
 public sealed class HttpCommandGuardTests
 {
     private static readonly HttpCommandGuard Guest = new() { HasMark = true, Host = new HostString("127.0.0.1:8379"), IsLocal = true, IsGuest = true };
@@ -79,7 +83,10 @@ public sealed class HttpCommandGuardTests
     }
 
     internal static SettingValues Settings(params string[] given) =>
-        SettingSources.Read(given.Select(static setting => setting.Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair[1]), new Dictionary<string, string>(), null);
+        SettingSources.Read(
+            given.Select(static setting => setting.Split('=', 2))
+            .ToDictionary(static pair => pair[0], static pair => pair[1]),
+            new Dictionary<string, string>(), null);
 
     private static string? Refusal(HttpCommandGuard visit, params string[] settings) => visit.Refusal(Settings(settings), isOpen: true);
 }

@@ -85,7 +85,9 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         using HttpResponseMessage page = await Ask("GET", "/");
         page.Content.Headers.ContentType!.MediaType.ShouldBe("text/html");
         page.Headers.GetValues("Content-Security-Policy").Single().ShouldSatisfyAllConditions(
-            static policy => policy.ShouldStartWith("default-src 'none';"), static policy => policy.ShouldContain("frame-ancestors 'none'"), static policy => policy.ShouldNotContain("unsafe"));
+            static policy => policy.ShouldStartWith("default-src 'none';"),
+            static policy => policy.ShouldContain("frame-ancestors 'none'"),
+            static policy => policy.ShouldNotContain("unsafe"));
     }
 
     [Fact]

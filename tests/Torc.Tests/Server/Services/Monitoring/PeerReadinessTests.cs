@@ -9,15 +9,20 @@ namespace Torc.Tests.Server.Services.Monitoring;
 public class PeerReadinessTests
 {
     private static readonly TimeSpan JustNow = TimeSpan.FromSeconds(1);
-    private static readonly NodeInfo[] Nodes = [.. Enumerable.Range(0, 3).Select(static id => new NodeInfo((ushort)id, "host:1", "host", 1, 2, "", "", 1, (ulong)id + 100))];
+    private static readonly NodeInfo[] Nodes = [.. Enumerable.Range(0, 3)
+        .Select(static id => new NodeInfo((ushort)id, "host:1", "host", 1, 2, "", "", 1, (ulong)id + 100))];
     private static readonly ClusterMap Map = Planner.Create(Nodes, 8, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
 
-    /// <summary>Of three that have just formed a cluster, this one hears that its copies count before it hears it of the others.</summary>
+    /// <summary>
+    /// After three nodes form a cluster, a node learns that its own replicas are in sync before it learns the same
+    /// about its peers.
+    /// </summary>
     [Theory]
     [InlineData(true, true, "8 of 8 partitions are waiting for other nodes to confirm that their replicas are in sync")]
     [InlineData(true, false, null)]
     [InlineData(false, false, null)]
-    public void Others_that_did_not_say_yet_that_their_copies_are_whole_keep_a_node_from_being_ready(bool firstCatchesUp, bool secondCatchesUp, string? problem)
+    public void Others_that_did_not_say_yet_that_their_copies_are_whole_keep_a_node_from_being_ready(
+        bool firstCatchesUp, bool secondCatchesUp, string? problem)
     {
         ClusterView view = View(firstCatchesUp, secondCatchesUp, isSecondUp: true);
         PeerReadiness.Unheard(view, static _ => true, JustNow).ShouldBe(problem);
@@ -40,7 +45,9 @@ public class PeerReadinessTests
         (PeerReadiness.Unservable(View(firstCatchesUp, false, isSecondUp), static _ => true) is null)
             .ShouldBe(serves);
 
-    /// <summary>A load balancer would otherwise drop all of them, although they serve most requests.</summary>
+    /// <summary>
+    /// A load balancer would otherwise drop all surviving nodes, although they can serve most requests.
+    /// </summary>
     [Theory]
     [InlineData(5)]
     [InlineData(8)]

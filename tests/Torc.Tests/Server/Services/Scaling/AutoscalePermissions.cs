@@ -1,8 +1,8 @@
 namespace Torc.Tests.Server.Services.Scaling;
 
 /// <summary>
-/// The provisioner's calls of the Kubernetes API. A unit test compares this list with the calls that are made, and a
-/// system test compares it with the rendered Role.
+/// The Kubernetes permissions that the autoscaling provisioner needs. A unit test compares this list with the API calls
+/// that are made, and a system test compares it with the rendered RBAC Role.
 /// </summary>
 internal static class AutoscalePermissions
 {

@@ -48,7 +48,8 @@ public sealed class KubernetesProvisionerTests
         (await Call(api, members: 3, wanted: 1)).Failure!.ShouldStartWith("Kubernetes returned 409 for PUT");
         api.Forbids = true;
         (await Call(api, members: 7, wanted: 1)).Failure
-            .ShouldBe("Kubernetes returned 403 for GET /apis/apps/v1/namespaces/shop/statefulsets/torc. Grant the pods the Role in deploy/kubernetes-autoscale.");
+            .ShouldBe("Kubernetes returned 403 for GET /apis/apps/v1/namespaces/shop/statefulsets/torc. "
+                + "Grant the pods the Role in deploy/kubernetes-autoscale.");
         api.Replicas.ShouldBe(7);
     }
 
@@ -73,7 +74,8 @@ public sealed class KubernetesProvisionerTests
         Provisioner provisioner = KubernetesProvisioner.Open("torc", api.Kubeconfig);
         NodeInfo[] staying = [SampleCluster.Node(0) with { PeerAddress = Pod(9) }];
 
-        new[] { Pod(10), Pod(8), "torc-x-11.torc-peers:7379", "10.0.0.1:7379" }.Select(address => provisioner.CanGiveBack(address, staying)).ShouldBe([true, false, false, false]);
+        new[] { Pod(10), Pod(8), "torc-x-11.torc-peers:7379", "10.0.0.1:7379" }
+            .Select(address => provisioner.CanGiveBack(address, staying)).ShouldBe([true, false, false, false]);
     }
 
     [Fact]

@@ -27,7 +27,10 @@ public sealed class ProvisionerTests : IDisposable
 
     [Theory]
     [InlineData("echo first >&2; echo no quota >&2; exit 3", "autoscale-command exited with status 3 and printed 'no quota'.")]
-    [InlineData("echo db4:7379; echo token=hidden", "line 2 of the output of autoscale-command is not host:port. The command must print only the peer addresses of the new nodes, and send everything else to standard error.")]
+    [InlineData(
+        "echo db4:7379; echo token=hidden",
+        "line 2 of the output of autoscale-command is not host:port. The command must print only the peer addresses "
+        + "of the new nodes, and send everything else to standard error.")]
     public async Task A_command_that_fails_is_told_without_its_output(string script, string failure) =>
         (await Call(new CommandProvisioner(Script(script)), wanted: 1)).Failure.ShouldBe(failure);
 
@@ -63,7 +66,9 @@ public sealed class ProvisionerTests : IDisposable
         Provisioner.Of(Settings()).ShouldBeNull();
         Provisioner.Of(Settings("autoscale-command", "true"))!.Name.ShouldBe("command");
         ScalingSettings.Command.Show("true").ShouldBe("(set)");
-        Should.Throw<SettingException>(() => Provisioner.Of(Settings("autoscale-command", "true", "autoscale-socket", Said))).Message.ShouldEndWith("Set only one of them.");
+        Should.Throw<SettingException>(
+            () => Provisioner.Of(Settings("autoscale-command", "true", "autoscale-socket", Said)))
+            .Message.ShouldEndWith("Set only one of them.");
     }
 
     [Theory]
@@ -73,7 +78,9 @@ public sealed class ProvisionerTests : IDisposable
     public void Only_what_more_nodes_would_share_fills_a_node(string storage, string policy, double memory, double disk)
     {
         var totals = new StorageTotals { Shards = [new StoreStatistics { LiveBytes = 200, DirectoryBytes = 100, DiskBytes = 900, MemoryBytesMax = 1_000 }] };
-        NodeLoad load = ScalingHost.SizesOf(Settings("storage", storage, "maxmemory-policy", policy), totals, residentBytes: 5_000, storage == "log" ? 100 : null);
+        NodeLoad load = ScalingHost.SizesOf(
+            Settings("storage", storage, "maxmemory-policy", policy), totals, residentBytes: 5_000,
+            storage == "log" ? 100 : null);
         (load.MemoryFill, load.DiskFill).ShouldBe((memory, disk));
     }
 

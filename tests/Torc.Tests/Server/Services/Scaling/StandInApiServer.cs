@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Http;
 namespace Torc.Tests.Server.Services.Scaling;
 
 /// <summary>
-/// As much of Kubernetes's API server as one StatefulSet <c>torc</c> in the namespace <c>shop</c> needs, on loopback. New pods get their claims. A claim that is deleted
-/// stays while its pod does, and for one more look.
+/// A fake Kubernetes API server on loopback, with one StatefulSet <c>torc</c> in the namespace <c>shop</c>. Each new
+/// pod gets a PersistentVolumeClaim. A deleted claim remains visible while its pod exists, and then for one more GET.
 /// </summary>
 internal sealed class StandInApiServer : IAsyncDisposable
 {
@@ -35,7 +35,9 @@ internal sealed class StandInApiServer : IAsyncDisposable
 
     public SortedSet<string> Claims { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>What was asked for, as a Role says it: "update statefulsets/scale".</summary>
+    /// <summary>
+    /// The permissions that requests have used, as an RBAC verb and resource, such as "update statefulsets/scale".
+    /// </summary>
     public SortedSet<string> Uses { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Further objects that can be read and deleted, by path.</summary>
@@ -45,7 +47,7 @@ internal sealed class StandInApiServer : IAsyncDisposable
 
     public bool Forbids { get; set; }
 
-    /// <summary>Runs once, after the scale was read.</summary>
+    /// <summary>Runs once, after the scale subresource is read, to simulate a concurrent update.</summary>
     public Action? Meanwhile { get; set; }
 
     public string Kubeconfig { get; } = Path.GetTempFileName();
@@ -106,7 +108,12 @@ internal sealed class StandInApiServer : IAsyncDisposable
                 return new V1StatefulSet
                 {
                     Metadata = Metadata,
-                    Spec = new V1StatefulSetSpec { Replicas = Replicas, VolumeClaimTemplates = [new V1PersistentVolumeClaim { Metadata = new V1ObjectMeta { Name = "data" } }] },
+                    Spec = new V1StatefulSetSpec
+                    {
+                        Replicas = Replicas,
+                        VolumeClaimTemplates =
+                            [new V1PersistentVolumeClaim { Metadata = new V1ObjectMeta { Name = "data" } }]
+                    },
                 };
             case ("GET", SetPath + "/scale"):
                 Uses.Add("get statefulsets/scale");
@@ -129,7 +136,10 @@ internal sealed class StandInApiServer : IAsyncDisposable
         }
     }
 
-    /// <summary>It understands a name as the field selector, and label conditions of the form "key in (a,b)".</summary>
+    /// <summary>
+    /// Lists the matching nodes. Supports only a field selector on the name, and label selectors of the form "key in
+    /// (a,b)".
+    /// </summary>
     private V1NodeList ListNodes(IQueryCollection query)
     {
         string fields = query["fieldSelector"].ToString();
@@ -154,6 +164,8 @@ internal sealed class StandInApiServer : IAsyncDisposable
 
     private static Refusal Failure(int code) => new("Status", "Failure", code);
 
-    /// <summary>The package reads a V1Status, and cannot write one.</summary>
+    /// <summary>
+    /// An error response. It replaces V1Status, which the Kubernetes client library can read but not write.
+    /// </summary>
     private sealed record Refusal(string Kind, string Status, int Code);
 }

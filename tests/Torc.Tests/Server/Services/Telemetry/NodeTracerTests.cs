@@ -16,7 +16,12 @@ public sealed class NodeTracerTests : IDisposable
 
     public NodeTracerTests()
     {
-        _listener = new ActivityListener { ShouldListenTo = source => source == _source, Sample = static (ref _) => ActivitySamplingResult.AllDataAndRecorded, ActivityStopped = _spans.Add };
+        _listener = new ActivityListener
+        {
+            ShouldListenTo = source => source == _source,
+            Sample = static (ref _) => ActivitySamplingResult.AllDataAndRecorded,
+            ActivityStopped = _spans.Add
+        };
         ActivitySource.AddActivityListener(_listener);
     }
 
@@ -33,7 +38,8 @@ public sealed class NodeTracerTests : IDisposable
     {
         new NodeTracer(_source, 1).Answered(Command(micros, isSlow: false), "$1\r\nx\r\n"u8);
         Activity span = _spans.ShouldHaveSingleItem();
-        (span.DisplayName, span.StartTimeUtc, span.Duration.Ticks, span.Status).ShouldBe(("GET", DateTime.UnixEpoch.AddSeconds(100).AddMicroseconds(-micros), ticks, ActivityStatusCode.Unset));
+        (span.DisplayName, span.StartTimeUtc, span.Duration.Ticks, span.Status).ShouldBe(
+            ("GET", DateTime.UnixEpoch.AddSeconds(100).AddMicroseconds(-micros), ticks, ActivityStatusCode.Unset));
     }
 
     [Fact]
@@ -64,8 +70,10 @@ public sealed class NodeTracerTests : IDisposable
         var tracer = new NodeTracer(_source, 1);
         tracer.Answered(Command(50, isSlow: false), "-TIMEOUT of user:1\r\n"u8);
         tracer.Answered(Command(50, isSlow: false), "-VALUE that a script has read\r\n"u8);
-        _spans.Select(static span => (span.GetTagItem("error.type"), span.Status, span.StatusDescription)).ShouldBe([("TIMEOUT", ActivityStatusCode.Error, null), ("ERR", ActivityStatusCode.Error, null)]);
+        _spans.Select(static span => (span.GetTagItem("error.type"), span.Status, span.StatusDescription))
+            .ShouldBe([("TIMEOUT", ActivityStatusCode.Error, null), ("ERR", ActivityStatusCode.Error, null)]);
     }
 
-    private static AnsweredCommand Command(long micros, bool isSlow, int second = 100) => new(Get, micros, new Instant(second * 1_000_000L, second * 1_000L), isSlow, 0, "10.0.0.1:5");
+    private static AnsweredCommand Command(long micros, bool isSlow, int second = 100) =>
+        new(Get, micros, new Instant(second * 1_000_000L, second * 1_000L), isSlow, 0, "10.0.0.1:5");
 }

@@ -18,7 +18,9 @@ public sealed class TelemetryPlanTests
     [InlineData("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT=https://m.example/in", "", "https://m.example/in")]
     [InlineData($"{Endpoint} otlp-endpoint=https://own.example/otlp/", "https://own.example/otlp/v1/traces", "https://own.example/otlp/v1/metrics")]
     [InlineData("otlp-endpoint=http://c.example:4317", "grpc http://c.example:4317/", "grpc http://c.example:4317/")]
-    [InlineData("otlp-endpoint=http://c.example:4317 otlp-protocol=http/protobuf OTEL_EXPORTER_OTLP_PROTOCOL=grpc", "http://c.example:4317/v1/traces", "http://c.example:4317/v1/metrics")]
+    [InlineData(
+        "otlp-endpoint=http://c.example:4317 otlp-protocol=http/protobuf OTEL_EXPORTER_OTLP_PROTOCOL=grpc",
+        "http://c.example:4317/v1/traces", "http://c.example:4317/v1/metrics")]
     public void A_signal_goes_where_it_is_told_to_and_else_nowhere(string given, string traces, string metrics)
     {
         TelemetryPlan plan = Plan(given);
@@ -60,10 +62,14 @@ public sealed class TelemetryPlanTests
         (plan.SampledShare, plan.Problems.Count).ShouldBe((share, problems));
     }
 
-    /// <param name="given">Variables and settings, with spaces between them.</param>
+    /// <param name="given">Environment variables and settings as name=value, separated by spaces.</param>
     private static TelemetryPlan Plan(string given)
     {
-        ILookup<bool, string> isVariable = given.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToLookup(static word => word.StartsWith("OTEL_", StringComparison.Ordinal));
-        return TelemetryPlan.Of(HttpCommandGuardTests.Settings([.. isVariable[false]]), name => isVariable[true].FirstOrDefault(word => word.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..]);
+        ILookup<bool, string> isVariable = given.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .ToLookup(static word => word.StartsWith("OTEL_", StringComparison.Ordinal));
+        return TelemetryPlan.Of(
+            HttpCommandGuardTests.Settings([.. isVariable[false]]),
+            name => isVariable[true].FirstOrDefault(
+            word => word.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..]);
     }
 }

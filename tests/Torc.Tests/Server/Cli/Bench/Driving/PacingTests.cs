@@ -3,7 +3,10 @@ using Torc.Server.Cli.Bench.Driving;
 
 namespace Torc.Tests.Server.Cli.Bench.Driving;
 
-/// <summary>How much is sent when: schedules and the end of a run. Time is given, never waited for.</summary>
+/// <summary>
+/// Tests when the load generator sends requests and when it ends a run. The tests pass the time as an argument, so they
+/// never sleep.
+/// </summary>
 public sealed class PacingTests
 {
     private static readonly long Second = Stopwatch.Frequency;

@@ -23,7 +23,8 @@ public sealed class KeyChooserTests
     {
         int[] counts = Count(new ScrambledZipfianKeys(Space(Keys)), Keys);
 
-        // Of ten thousand million ranks: the first is 1 of 26.47 draws, the second 2^0.99 times rarer. Others fold onto the same key.
+        // With ten billion ranks, rank 1 gets one in 26.47 draws, and rank 2 is 2^0.99 times rarer. The match is
+        // approximate because other ranks hash to the same keys.
         double sum = ZipfianRanks.Sum(10_000_000_000, 0.99);
         long first = ScrambledZipfianKeys.Scramble(0, Keys), second = ScrambledZipfianKeys.Scramble(1, Keys);
         ((double)counts[first] / Draws).ShouldBe(1 / sum, 0.005);

@@ -4,7 +4,9 @@ using Torc.Server.Cli.Bench.Wire;
 
 namespace Torc.Tests.Server.Cli.Bench.Wire;
 
-/// <summary>What the load program says, and that it understands replies however they are cut into pieces.</summary>
+/// <summary>
+/// Tests how the load generator encodes requests, and that it parses replies that are split at any byte.
+/// </summary>
 public sealed class WireTests
 {
     private static readonly string Value = new('v', 10);
@@ -47,9 +49,11 @@ public sealed class WireTests
         [
             .. Frame(4, 0, 0, [0, 3, 0, 0, 0, 100]), // SETTINGS
             .. Frame(6, 0, 0, [1, 2, 3, 4, 5, 6, 7, 8]), // PING
-            .. Frame(1, 4, 1, [0x88]), .. Frame(0, 0, 1, [0, 0, 0, 0, 6, 0x0A, 2, 0x08, 1, 0x12, 0]), .. Frame(1, 5, 1, [0xBF]), // a key
-            .. Frame(1, 4, 3, [0x88]), .. Frame(0, 0, 3, [0, 0, 0, 0, 4, 0x0A, 2, 0x08, 1]), .. Frame(1, 5, 3, [0xBF]), // only a header
-            .. Frame(1, 5, 5, [0x88]), // no message: an error
+            // A response that contains a key.
+            .. Frame(1, 4, 1, [0x88]), .. Frame(0, 0, 1, [0, 0, 0, 0, 6, 0x0A, 2, 0x08, 1, 0x12, 0]), .. Frame(1, 5, 1, [0xBF]),
+            // A response with only its header field, which means that the key is missing.
+            .. Frame(1, 4, 3, [0x88]), .. Frame(0, 0, 3, [0, 0, 0, 0, 4, 0x0A, 2, 0x08, 1]), .. Frame(1, 5, 3, [0xBF]),
+            .. Frame(1, 5, 5, [0x88]), // A stream without a message is a gRPC error.
             .. Frame(3, 0, 7, [0, 0, 0, 2]), // RST_STREAM
         ],
         (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Failed, 0, "GRPC"), (WireReply.Failed, 0, "RST_STREAM"));
@@ -96,7 +100,7 @@ public sealed class WireTests
         }
     }
 
-    /// <summary>Reads replies until more is needed; how many bytes were left for the next piece.</summary>
+    /// <summary>Reads all complete replies, and returns the number of bytes that were not consumed.</summary>
     private static int Replies(IWireProtocol wire, ReadOnlySpan<byte> input, List<(WireReply, long, string)> found)
     {
         while (true)

@@ -15,7 +15,7 @@ public sealed class LineEditorTests
     [InlineData("set some value\u0017\u0017k v\r", "set k v")]
     [InlineData("junk\u0015get k\r", "get k")]
     [InlineData("get junk\u0002\u0002\u0002\u0002\u000bk\r", "get k")]
-    [InlineData("e\u0301x\uE002\u007fa\r", "ax")] // an accent goes with its letter
+    [InlineData("e\u0301x\uE002\u007fa\r", "ax")] // Backspace deletes a letter together with its combining accent.
     public void Keys_of_a_shell_edit_the_line(string keys, string line) => Read(keys).ShouldBe((LineEnd.Entered, line));
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class LineEditorTests
     {
         var terminal = new ScriptedTerminal(new string('a', 45) + Home + "b\r", columns: 20);
         Read(terminal).Text.ShouldBe("b" + new string('a', 45));
-        terminal.Output.ShouldContain("\x1b[2A\r\x1b[3C", Case.Sensitive, "two rows up, behind the prompt");
+        terminal.Output.ShouldContain("\x1b[2A\r\x1b[3C", Case.Sensitive, "cursor two rows up, after the prompt");
     }
 
     private static (LineEnd End, string Text) Read(string keys, params string[] earlier) => Read(new ScriptedTerminal(keys), earlier);
@@ -62,7 +62,10 @@ public sealed class LineEditorTests
         var history = new LineHistory(null);
         foreach (string line in earlier)
             history.Add(line);
-        return new LineEditor(terminal, history, static typed => [.. Names.Where(name => name.StartsWith(typed, StringComparison.OrdinalIgnoreCase))], static _ => "hint").Read("t> ");
+        return new LineEditor(
+            terminal, history,
+            static typed => [.. Names.Where(name => name.StartsWith(typed, StringComparison.OrdinalIgnoreCase))],
+            static _ => "hint").Read("t> ");
     }
 
     private sealed class ScriptedTerminal(string keys, int columns = 80) : ITerminal

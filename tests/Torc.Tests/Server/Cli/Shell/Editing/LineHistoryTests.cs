@@ -32,7 +32,9 @@ public sealed class LineHistoryTests : IDisposable
     public void It_is_where_the_user_keeps_state()
     {
         LineHistory.DefaultPath(new Dictionary<string, string> { ["HOME"] = "/home/ada" }.GetValueOrDefault).ShouldBe("/home/ada/.local/state/torc/history");
-        LineHistory.DefaultPath(new Dictionary<string, string> { ["HOME"] = "/home/ada", ["XDG_STATE_HOME"] = "/s" }.GetValueOrDefault).ShouldBe("/s/torc/history");
+        LineHistory.DefaultPath(
+            new Dictionary<string, string> { ["HOME"] = "/home/ada", ["XDG_STATE_HOME"] = "/s" }.GetValueOrDefault)
+            .ShouldBe("/s/torc/history");
         LineHistory.DefaultPath(static _ => null).ShouldBeNull();
     }
 

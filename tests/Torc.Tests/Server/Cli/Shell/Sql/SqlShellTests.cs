@@ -29,7 +29,9 @@ public sealed class SqlShellTests
             "*6\r\n+columns\r\n*4\r\n+n\r\n+n\r\n+ok\r\n+doc\r\n+types\r\n*4\r\n+double precision\r\n+text\r\n+boolean\r\n+json\r\n" +
             "+rows\r\n*2\r\n*4\r\n+1.5\r\n+\r\n:1\r\n+[1,\t\"a\"]\r\n*4\r\n+Infinity\r\n$-1\r\n:0\r\n+2\r\n"));
 
-        TableText.Lines(rows, 80).ShouldBe(["n        | n    | ok | doc", "---------+------+----+----------", "     1.5 |      | t  | [1,\\t\"a\"]", "Infinity | NULL | f  | 2", "(2 rows)"]);
+        TableText.Lines(rows, 80).ShouldBe(
+            ["n        | n    | ok | doc", "---------+------+----+----------", "     1.5 |      | t  | [1,\\t\"a\"]",
+            "Infinity | NULL | f  | 2", "(2 rows)"]);
         rows.Csv(isForTerminal: false).ShouldBe(["n,n,ok,doc", "1.5,\"\",t,\"[1,\t\"\"a\"\"]\"", "Infinity,,f,2"]);
         rows.Json().ShouldBe(["""{"n":1.5,"n_2":"","ok":true,"doc":[1, "a"]}""", """{"n":"Infinity","n_2":null,"ok":false,"doc":2}"""]);
     }
@@ -37,7 +39,9 @@ public sealed class SqlShellTests
     [Fact]
     public void A_table_fits_every_screen_and_loses_nothing()
     {
-        var rows = new ResultRows(["id", "long", "wide", "short"], ["integer", "text", "text", "text"], [["1", new string('x', 150), new string('茶', 40), "y"]]);
+        var rows = new ResultRows(
+            ["id", "long", "wide", "short"], ["integer", "text", "text", "text"],
+            [["1", new string('x', 150), new string('茶', 40), "y"]]);
         for (int columns = 12; columns < 260; columns++)
         {
             string[] lines = [.. TableText.Lines(rows, columns)];
@@ -52,7 +56,8 @@ public sealed class SqlShellTests
         var rows = new ResultRows([Controls], ["text"], [[Controls]]);
         string[] error = ErrorText.Of($"ERR {Controls} (SQLSTATE 42601, position 2). {Controls}", new TypedStatement(Controls, 1), Controls, 80).Split('\n');
 
-        string.Concat([.. TableText.Lines(rows, 80), .. rows.Csv(isForTerminal: true), .. rows.Json(), .. error]).ShouldAllBe(static letter => letter >= ' ' && letter <= '~');
+        string.Concat([.. TableText.Lines(rows, 80), .. rows.Csv(isForTerminal: true), .. rows.Json(), .. error])
+            .ShouldAllBe(static letter => letter >= ' ' && letter <= '~');
         JsonSerializer.Deserialize<Dictionary<string, string>>(rows.Json().Single())![Controls].ShouldBe(Controls);
     }
 
